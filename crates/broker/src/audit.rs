@@ -3,8 +3,9 @@
 use raftsman_metadata::Authorizer;
 use raftsman_types::Caller;
 
-/// Writes an audit log entry. The result of `change` is logged as a `tracing` field rather than in the message, so that
-/// text supplied by clients is quoted.
+/// Writes an audit log entry, if this caller is audited. `change` returns a description of the change, which may
+/// contain text from the client. The description is logged as a `tracing` field, because fields are quoted and the
+/// message is not.
 pub(crate) fn write(authorizer: &Authorizer, caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
     if authorizer.audits(caller) {
         let change = change();

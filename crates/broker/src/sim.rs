@@ -1,4 +1,4 @@
-//! The simulator's interface to the broker: coordinators and share sessions without tasks or clocks.
+//! Exposes the broker's coordinators and share sessions to the simulator, in a form that uses no tasks or clocks.
 
 pub use crate::coordinator::stepped::*;
 pub use crate::share::decoding::{inspect, only_acquired};

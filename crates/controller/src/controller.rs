@@ -218,7 +218,7 @@ fn spawn(name: &str, work: BoxFuture<'static, ()>) -> Result<(Handle, JoinHandle
     Ok((handle, thread.map_err(StartError::Thread)?))
 }
 
-/// Completes when the `Driver` task has ended, which drops the sender of `active`.
+/// Completes when the `Driver` task has ended. That task owns the sender of `active`, so the channel closes with it.
 fn wait_for_driver(mut active: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move { while active.changed().await.is_ok() {} })
 }

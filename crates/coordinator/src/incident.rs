@@ -11,7 +11,8 @@ use raftsman_types::ProducerId;
 /// clients are quoted and escaped.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Incident {
-    /// A group starts a rebalance. Further changes before the next assignment are not reported.
+    /// A group starts a rebalance. Only the change that started it is reported, not further changes before the next
+    /// assignment.
     Rebalance {
         group: Str,
         cause: RebalanceCause,

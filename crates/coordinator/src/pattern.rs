@@ -73,8 +73,8 @@ mod tests {
 
     #[test]
     fn what_re2_rejects_keeps_its_earlier_meaning() {
-        // Each case has a pattern, a name that matches, and a name that does not. The last pattern is valid in RE2, so
-        // RE2's meaning applies.
+        // Each case has a pattern, a name that matches, and a name that does not. `[a&&b]` is valid in both RE2 and the
+        // `regex` crate, with different meanings. RE2's meaning must apply.
         let cases = [("t.*+", "t1", "at"), (r"t\u0041?", "tA", "tB"), ("(?x)t 1", "t1", "t"), ("[a&&b]", "a", "c")];
         for compile in [ClientPattern::of_topics, ClientPattern::of_ids] {
             for (pattern, matching, other) in cases {

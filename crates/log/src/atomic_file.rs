@@ -41,8 +41,8 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
 fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let file = fs.open(temporary, OpenMode::Truncate).context("create", temporary)?;
     file.write_all_at(bytes, 0).context("write", temporary)?;
-    // Some file systems allocate disk space only at the fsync. `context` makes a full disk a transient error, unlike
-    // `sync_context`. That is safe, because nothing relies on the temporary file yet.
+    // Some file systems report a full disk only at the fsync. A failed fsync is normally fatal (`sync_context`), but
+    // nothing relies on this temporary file yet. So use `context`, which treats a full disk as a transient error.
     if sync { file.sync_data().context("write out", temporary) } else { Ok(()) }
 }
 

@@ -95,8 +95,8 @@ impl EpochCache {
     }
 
     /// Returns the largest epoch at or below `requested`, and its end offset (KIP-279). If `requested` is older than
-    /// all known epochs, the log no longer has its records. In that case, returns `requested` with the start offset of
-    /// the oldest known epoch, from which the follower must continue.
+    /// all known epochs, the log no longer has its records. The result is then `requested` with the start offset of the
+    /// oldest known epoch, which is where a follower must continue.
     pub(crate) fn end_offset_for(
         &self,
         requested: LeaderEpoch,

@@ -95,8 +95,9 @@ impl EpochFile {
     }
 
     /// Overwrites the file in place if `text` only adds entries at the end, and returns whether it did. This costs a
-    /// tenth of replacing the file, which matters because every replica adds an entry after a leader change. The
-    /// existing entries do not move, so a torn write is detected by a wrong count or an incomplete line.
+    /// tenth as much as replacing the file, and happens often: every replica adds an entry after a leader change. It is
+    /// safe because the existing entries do not move. A torn write leaves a wrong entry count or an incomplete line,
+    /// which the reader detects.
     fn extend_in_place(&self, fs: &dyn FileSystem, text: &str) -> Result<bool, StorageError> {
         let file = match fs.open(&self.path, OpenMode::ReadWrite) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
@@ -105,7 +106,8 @@ impl EpochFile {
         let mut stored = vec![0; text.len() + 1];
         let length = read_full_at(&*file, &mut stored, 0).context("read", &self.path)?;
         let header = text.split_inclusive('\n').take(2).map(str::len).sum::<usize>();
-        // Compare the entries, starting at the newline that ends the header.
+        // Check that `text` begins with the stored entries. Skip the header, because its entry count differs, but
+        // include its final newline.
         let entries = stored[..length].get(header - 1..);
         if !entries.is_some_and(|entries| text.as_bytes()[header - 1..].starts_with(entries)) {
             return Ok(false);

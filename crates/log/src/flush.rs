@@ -37,8 +37,9 @@ pub struct FlushTicket {
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
 
-/// Remembers a log's failed fsync, so that later flushes fail too. The mutex is held during each fsync. The kernel
-/// reports a failure only once, so without the mutex a concurrent fsync of the same file could wrongly succeed.
+/// Remembers a log's failed fsync, so that later flushes fail too. The mutex is held during each fsync, because the
+/// kernel reports a failure to only one caller. A concurrent fsync of the same file could otherwise succeed, and count
+/// lost data as durable before the failure is recorded here.
 pub(crate) type SyncFailure = Mutex<Option<StorageError>>;
 
 #[derive(Debug)]
@@ -107,8 +108,8 @@ impl FlushTicket {
 
     /// Records that the whole volume was synced after [`FlushTicket::write_out`].
     pub(crate) fn on_volume_synced(&self) {
-        // If an earlier fsync of this log failed, fail this flush too. A successful volume sync proves only that no
-        // write-back failed, and the fsync may have failed for another reason.
+        // If an earlier fsync of this log failed, fail this flush too, although the volume sync succeeded. The volume
+        // sync detects only failed write-backs, and the earlier fsync may have failed for another reason.
         let failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some(error) = failure {
             self.outcome.get_or_init(|| Err(error));

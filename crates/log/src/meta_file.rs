@@ -13,8 +13,8 @@ use crate::fs::FileSystem;
 
 pub(crate) const NAME: &str = "meta.properties";
 const JOURNAL_MARK: &str = "+journal";
-/// Instructions for the operator, appended to the version after `+journal`. Kafka and older releases print them when
-/// they reject the version at startup.
+/// Instructions for the operator, appended to the `version` in `meta.properties` after `+journal`. Kafka and older
+/// Raftsman releases cannot parse such a version, and quote it in their startup error, including these instructions.
 const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)";
 
 /// Serializes all writes of `meta.properties`. The lock is global because the node writes the file without access to
@@ -39,7 +39,8 @@ pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked:
     if new == old { Ok(()) } else { write_atomically(fs, &path, new.as_bytes()) }
 }
 
-/// Returns whether `meta.properties` exists and its version lacks the `+journal` mark.
+/// Returns whether `meta.properties` exists and its version lacks the `+journal` suffix. That suffix keeps Kafka and
+/// older releases, which cannot replay the journal, from opening the directory.
 pub(crate) fn lacks_journal_mark(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
     Ok(read_small(fs, &directory.join(NAME))?.is_some_and(|text| !has_mark(&text)))
 }

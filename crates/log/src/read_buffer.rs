@@ -35,8 +35,8 @@ impl BufferPool {
         Ok(Bytes::from_owner(buffer).slice(..filled))
     }
 
-    /// Takes a pooled buffer that is at most a quarter larger than `length`. A larger buffer would evade the memory
-    /// limits, which count only a response's length and not its buffer's capacity.
+    /// Takes a pooled buffer that is at most a quarter larger than `length`. The memory limits count only a response's
+    /// length, so the unused part of a larger buffer would not be accounted for.
     fn take(&self, length: usize) -> Option<Vec<u8>> {
         let mut spare = self.spare_for(length)?;
         let fitting = spare.iter().rposition(|memory| (length..=length + length / 4).contains(&memory.len()))?;

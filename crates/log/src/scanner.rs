@@ -150,8 +150,8 @@ pub(crate) enum CheckDepth {
 /// epoch, so these bounds are used to detect corruption of the two fields.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct KnownBounds<'a> {
-    /// The expected base offset of the first batch, unless compaction has removed that batch. `None` disables
-    /// this check.
+    /// The base offset that the first batch should have. Compaction may have removed the batch at that offset. `None`
+    /// disables the check.
     pub(crate) first_offset: Option<Offset>,
     /// The upper bound for the end offset of the last batch.
     pub(crate) end: Offset,
@@ -218,7 +218,8 @@ impl<'a> OrderCheck<'a> {
         }
     }
 
-    /// Checks the next batch. The error identifies the first batch known to be invalid, which can be an earlier batch.
+    /// Checks the next batch's offset and leader epoch. The error may blame an earlier batch: for example, if this
+    /// batch overlaps its predecessor and the predecessor followed a gap, the predecessor's offset is wrong.
     fn check(&mut self, position: u64, header: &BatchHeader) -> Result<(), InvalidBatch> {
         let base_offset = header.base_offset;
         if self.expected.is_some_and(|expected| base_offset < expected) {
@@ -251,8 +252,8 @@ impl<'a> OrderCheck<'a> {
         Ok(())
     }
 
-    /// Decides which batch is corrupt when the leader epoch decreases. Returns the first batch with the higher epoch if
-    /// `leader-epoch-checkpoint` contradicts that batch, and `None` otherwise.
+    /// If the leader epoch decreases between batches, one of the two epochs is corrupt. Blames the first batch with the
+    /// higher epoch if `leader-epoch-checkpoint` contradicts it, and otherwise returns `None`.
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));
@@ -273,8 +274,9 @@ impl<'a> OrderCheck<'a> {
         if let Some((suspect, problem)) = self.epoch_too_high().filter(|_| next_is_lower) {
             return WalkEnd { position: suspect, problem: Some(problem) };
         }
-        // An epoch is checkpointed before any of its batches is written, so a single batch that contradicts
-        // the checkpoint file is corrupt. If several batches contradict the file, the file is wrong.
+        // If only the last batch has a leader epoch that contradicts `leader-epoch-checkpoint`, that batch is corrupt,
+        // because an epoch is checkpointed before its batches are written. If several batches contradict the file, the
+        // file is wrong.
         match self.unknown_epoch {
             Some((suspect, offset)) if self.unknown_epochs == 1 && !self.known.end_is_certain => {
                 WalkEnd { position: suspect, problem: Some(inconsistent_batch(offset, EPOCH_UNKNOWN)) }

@@ -33,7 +33,9 @@ impl LogStorage {
     ) -> Result<Result<T, ColdRead>, E> {
         let missing = SPARE_MISSING.take().unwrap_or_default();
         let outcome = read(&LogStorage { missing: Some(Arc::clone(&missing)), ..self.clone() });
-        // Reuse `missing` only if no reader still holds it. Such a reader could record a page cache miss later.
+        // `missing` is kept for the next call on this thread, to save an allocation. Keep it only if no file reader
+        // still holds it, because that reader could later record a page cache miss that the next call would take for
+        // its own.
         let is_unshared = Arc::strong_count(&missing) == 1;
         if let Some(cold) = missing.get() {
             return Ok(Err(cold.clone()));
@@ -42,8 +44,8 @@ impl LogStorage {
         outcome.map(Ok)
     }
 
-    /// Reserves file descriptors, so that an operation with several steps can open its files. Call this before the
-    /// first step.
+    /// Reserves file descriptors for an operation with several steps, so that it does not fail halfway because too many
+    /// files are open. Call this before the first step.
     pub(crate) fn reserve_files(&self) -> Result<(), StorageError> {
         self.fs.reserve_files(&self.directory).context("open", &self.directory)
     }

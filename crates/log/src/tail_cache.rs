@@ -14,10 +14,11 @@ const OVERHEAD_BYTES: usize = 112;
 /// The maximum size of a slab. A slab is a buffer shared by consecutive small appends, which saves two allocations per
 /// append.
 const MAX_SLAB_BYTES: usize = 32 << 10;
-/// A new slab's size is at most the cached bytes divided by this number, so that a log with little traffic reserves no
-/// memory.
+/// A new slab's size is at most the bytes already cached divided by this number. A log with little traffic therefore
+/// does not allocate a slab that would stay mostly empty.
 const SLABS_PER_CACHE: usize = 8;
-/// A slab has space for at least this many appends, so that little is wasted at its end.
+/// A slab (a buffer shared by small appends) has space for at least this many appends, so that little is wasted at its
+/// end.
 const APPENDS_PER_SLAB: usize = 8;
 
 /// Memory limit shared by all logs of a broker, for their tail caches or for their deferred writes.
@@ -73,8 +74,9 @@ impl TailCache {
         self.budget = Some(budget);
     }
 
-    /// Returns `bytes` in a buffer that the cache can keep, copying them if necessary. The cache accounts only for
-    /// `bytes.len()`, so a small batch must not keep the buffer of its whole request alive.
+    /// Returns `bytes` in a buffer that the cache can keep, copying them if necessary. A small batch may be a slice of
+    /// a large request buffer. Caching the slice would keep that whole buffer alive, while the cache counts only
+    /// `bytes.len()`.
     pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
         let length = bytes.len();
         let slab_bytes = (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES);
@@ -131,8 +133,9 @@ impl TailCache {
         Some(self.appends.range(first..).map(|append| (append.base_offset, append.next_offset, &append.bytes)))
     }
 
-    /// Removes the appends after the new log end `end_offset`. If `end_offset` lies within an append of several
-    /// batches, clears the whole cache.
+    /// Removes the cached appends after the new log end `end_offset`. One append can hold several batches. If
+    /// `end_offset` lies inside such an append, the whole cache is cleared, because the cache must reach the log end
+    /// without a gap.
     pub(crate) fn truncate(&mut self, end_offset: Offset) {
         while self.appends.back().is_some_and(|last| last.next_offset > end_offset) {
             if let Some(last) = self.appends.pop_back() {

@@ -116,8 +116,8 @@ impl Authorizer {
         resource_type: ResourceType,
     ) -> bool {
         let Some((standard, asked)) = self.asked(caller, operation) else { return true };
-        // First check a resource with an empty name. Only wildcard ACLs match that name, so the result applies to every
-        // resource that has no ACLs of its own.
+        // First check the empty name, which only wildcard ACLs match. It stands for all resources that have no ACLs of
+        // their own. If that name is not allowed, look for an ACL that allows a specific name or prefix.
         let cause = match standard.by_acls(image, asked, resource_type, "") {
             Ok(()) => return true,
             Err(DenialCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,
@@ -241,8 +241,9 @@ impl Standard {
     }
 }
 
-/// Whether inter-node requests need this permission. Besides using ClusterAction, the balancer describes log
-/// directories, and share groups list offsets and write dead letters.
+/// Whether nodes need this permission for their requests to each other. Most such requests need ClusterAction. The
+/// balancer also needs Describe on the cluster, for log directories. Share groups need Describe on topics, to list
+/// offsets, and Write on dead letter topics.
 fn is_needed_by_nodes(image: &MetadataImage, operation: Operation, resource: Resource<'_>) -> bool {
     match (operation, resource) {
         (Operation::ClusterAction, Resource::Cluster)

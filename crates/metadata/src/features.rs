@@ -127,8 +127,8 @@ pub fn has_demotions(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }
 
-/// Whether a broker is new enough to report its logs of leaderless partitions to the controller.
-/// This does not depend on the finalized feature level.
+/// Whether a broker's release can tell the controller the state of its logs for partitions that have no leader, for use
+/// in elections. This does not depend on the finalized feature level.
 pub fn reports_logs(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 4
 }
@@ -168,8 +168,8 @@ pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String
     ))
 }
 
-/// Whether the finalized feature level allows the cluster link state that level 4 added, such as exclusions, promotion
-/// IDs and deleted mirror topics. `record_level.rs` has the full list.
+/// Whether the metadata may hold the cluster link state that `raftsman.metadata.version` 4 added, such as exclusions,
+/// promotion IDs and deleted mirror topics. `record_level.rs` has the full list.
 pub fn has_link_accounts(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }

@@ -98,7 +98,8 @@ impl NoteKind {
             || matches!(self, Self::Redelivery | Self::RewindingGroup)
     }
 
-    /// Whether a note of this kind names a topic as its subject. An empty subject means the whole link.
+    /// Whether the subject of a note of this kind is a topic name. If the subject is empty, the note is about the whole
+    /// cluster link.
     pub fn is_about_topic(self) -> bool {
         !self.is_about_group() && !matches!(self, Self::Unreachable | Self::Acl | Self::Quota)
     }
@@ -115,7 +116,7 @@ impl LinkState {
         matches!(self, Self::Following | Self::Promoting)
     }
 
-    /// Whether the source's log start, settings and group offsets are copied in this state.
+    /// Whether the link copies the source topic's log start offset, settings and group offsets in this state.
     pub fn follows(self) -> bool {
         self.copies() || self == Self::Sealing
     }

@@ -35,8 +35,8 @@ impl LogSummary {
         (self.epochs.first().map_or(LeaderEpoch::NONE, |(epoch, _)| *epoch), self.end)
     }
 
-    /// Whether `other` is a strict prefix of this log. It is enough to check that this log is longer and contains the
-    /// last record of `other`.
+    /// Whether `other` is a strict prefix of this log. Logs that share a record (same offset and epoch) also share all
+    /// earlier ones, so it is enough that this log is longer and contains the last record of `other`.
     pub fn extends(&self, other: &LogSummary) -> bool {
         let (last_epoch, other_end) = other.position();
         let has_last_record = self.epochs.iter().any(|(epoch, end)| *epoch == last_epoch && *end >= other_end);
@@ -45,9 +45,10 @@ impl LogSummary {
 
     /// Whether this log has committed records that `other` lacks.
     ///
-    /// This log's high watermark must be above the end of `other`. This log must also have the greater
-    /// [`position`](Self::position), because a lower position means that an unclean election has discarded its extra
-    /// records. A log whose records are all deleted has no epochs, so only its high watermark is compared.
+    /// That is the case if this log's high watermark is above the end of `other`, and this log also has the greater
+    /// [`position`](Self::position). If `other` has the greater position, an unclean election has discarded the records
+    /// that only this log has. A log whose records were all deleted has no epochs, so only its high watermark is
+    /// compared.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
         self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }

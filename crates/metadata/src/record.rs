@@ -18,8 +18,8 @@ pub enum MetadataRecord {
     /// it was proposed. The resulting `MetadataImage::version` becomes the controller epoch.
     Activate {
         controller: BrokerId,
-        /// The controller epoch, which is set only in snapshots. In the log, the epoch is the metadata version that
-        /// results from applying this record's entry.
+        /// The controller epoch, which is set only in snapshots. A record in the log needs none, because its epoch is
+        /// the metadata version after the log entry that contains it.
         epoch: Option<u64>,
         /// See [`Activation::time`](crate::Activation::time).
         time: Option<WallTime>,
@@ -49,26 +49,30 @@ pub enum MetadataRecord {
     /// A broker was removed from the cluster.
     UnregisterBroker {
         broker: BrokerId,
-        /// The record has no effect if the broker has registered with another epoch since.
+        /// The epoch of the registration that this record applies to. If the broker has registered again with another
+        /// epoch, the record has no effect.
         broker_epoch: BrokerEpoch,
     },
     /// A broker may not lead partitions or be in an ISR until it is unfenced.
     FenceBroker {
         broker: BrokerId,
-        /// The record has no effect if the broker has registered with another epoch since.
+        /// The epoch of the registration that this record applies to. If the broker has registered again with another
+        /// epoch, the record has no effect.
         broker_epoch: BrokerEpoch,
     },
     /// A broker may lead partitions and be in ISRs.
     UnfenceBroker {
         broker: BrokerId,
-        /// The record has no effect if the broker has registered with another epoch since.
+        /// The epoch of the registration that this record applies to. If the broker has registered again with another
+        /// epoch, the record has no effect.
         broker_epoch: BrokerEpoch,
     },
     /// A broker asked to stop. It gets no new leaderships, and leaves every ISR that has other
     /// members.
     StartControlledShutdown {
         broker: BrokerId,
-        /// The record has no effect if the broker has registered with another epoch since.
+        /// The epoch of the registration that this record applies to. If the broker has registered again with another
+        /// epoch, the record has no effect.
         broker_epoch: BrokerEpoch,
     },
     /// Stores the generation counters of a broker's log directories. With them, the controller can later detect that a

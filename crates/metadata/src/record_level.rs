@@ -2,7 +2,7 @@
 //!
 //! | level | adds |
 //! |---|---|
-//! | 0 | everything that releases without this feature write |
+//! | 0 | all records that existed before this feature was introduced |
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |

@@ -32,7 +32,8 @@ pub struct Suspension {
     pub message: Arc<str>,
 }
 
-/// Suspensions by their random IDs. The value is `None` once an operator has confirmed the suspension.
+/// The suspensions of deletion, by their random IDs. A value becomes `None` once an operator has lifted that suspension
+/// by confirming it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Suspensions(pub BTreeMap<u64, Option<Suspension>>);
 
@@ -49,7 +50,7 @@ impl Suspensions {
         self.0.extend(further_ids.into_iter().map(|id| (id, None)));
     }
 
-    /// Adds another node's suspensions and confirmations.
+    /// Merges in the suspensions that another node knows of, including which of them an operator has lifted.
     pub fn merge(&mut self, other: Suspensions) {
         for (id, theirs) in other.0 {
             let is_confirmed = theirs.is_none();

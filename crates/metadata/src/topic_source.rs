@@ -36,7 +36,7 @@ pub struct RestoredTopic {
 pub struct RestoredPartition {
     /// The leader epoch with which the restored partition is created.
     pub leader_epoch: LeaderEpoch,
-    /// The remote log. Its `version` is not encoded, and is 1 after parsing.
+    /// The partition's remote log. Its `version` is not passed in the topic settings, so parsing sets it to 1.
     pub log: Option<RemoteLog>,
 }
 

@@ -47,8 +47,8 @@ pub struct Reply {
     pub frame: Option<Frame>,
     /// The throttle time of a client that has exceeded a quota. The connection starts no new request during this time.
     pub throttle: Duration,
-    /// The response's reservation in the [`ResponseBudget`]. It is dropped when the frame moves to the connection's
-    /// output queue, which has its own reservation.
+    /// The memory reserved for this response in the [`ResponseBudget`]. It is released when the frame moves to the
+    /// connection's output queue, which reserves memory for its own contents.
     pub memory: Option<Reservation>,
 }
 
@@ -128,8 +128,9 @@ pub trait ConnectionDispatcher: Send {
         self.dispatch(frame, caller)
     }
 
-    /// Whether the next request may be read before earlier requests are complete. Return false if an earlier request is
-    /// likely to be throttled, because the next request would then either bypass the throttle or wait in memory.
+    /// Whether the connection may read its next request before the earlier ones are complete. Return false if an
+    /// earlier request is likely to be throttled. A request read ahead would have to either bypass that throttle or
+    /// wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
     }

@@ -12,7 +12,7 @@ use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
 /// The maximum sleep after one poll of a handshake (see [`with_rests`]). A thread normally sleeps for as long as the
-/// poll took. A longer poll probably means that the thread was preempted rather than busy, so the sleep is capped.
+/// poll took. If a poll takes longer than this limit, the thread was probably preempted rather than using the CPU.
 const MAX_REST: Duration = Duration::from_millis(2);
 /// The niceness of the listeners' handshake threads. When the CPUs are busy, such a thread gets a third of the CPU time
 /// of a normal thread.

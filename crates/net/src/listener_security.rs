@@ -20,8 +20,8 @@ pub struct ListenerSecurity {
     /// Becomes true once the node has loaded the current user credentials from the metadata. SASL authentication waits
     /// for that, so that no user is rejected because of stale metadata.
     pub knows_users: Option<watch::Receiver<bool>>,
-    /// Lets a starting controller authenticate peers against the possibly stale credentials on its disk. Set only on
-    /// the controller listener, because the controller needs connections in order to get current metadata.
+    /// Lets a starting controller authenticate peers against the possibly stale credentials on its disk. It cannot wait
+    /// for current credentials, because it gets them from those peers. Set only on the controller listener.
     pub provisional: Option<ProvisionalAuth>,
 }
 

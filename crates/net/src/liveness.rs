@@ -45,11 +45,12 @@ pub struct Liveness<S> {
     last_read: Instant,
     last_write: Instant,
     timer: Pin<Box<Sleep>>,
-    /// Whether the timer is waiting for a ping response. This wait starts only when this process notices that the
-    /// connection is idle. So if this process was paused, the peer still gets time to respond.
+    /// Whether the timer is waiting for a ping response. The wait is measured from when this process notices that the
+    /// connection is idle, not from the last read. So after a pause of this process, the peer still has time to
+    /// respond.
     awaits_response: bool,
     read_ahead: BytesMut,
-    /// The unwritten remainder of a [`RECEIPT`] frame.
+    /// The bytes of a [`RECEIPT`] frame, which tells the peer that this process is alive, that are still to be written.
     receipt: &'static [u8],
 }
 

@@ -83,7 +83,8 @@ impl Drop for OpenConnection {
     }
 }
 
-/// A guard that counts a connection in [`ListenerMetrics::open_with_previous_protocol`] until the guard is dropped.
+/// A guard for a connection that still uses the security protocol from which its listener is being migrated. The
+/// connection counts in [`ListenerMetrics::open_with_previous_protocol`] until the guard is dropped.
 pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
 
 impl OfPreviousProtocol {

@@ -2,10 +2,10 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// Tracks whether the credentials on a starting controller's disk are still current. The quorum cannot form without
-/// connections, so peers are first authenticated against these possibly stale credentials. Until the credentials are
-/// confirmed, ApiVersions is the only Kafka request served. If the credentials prove stale, the connections of these
-/// peers are closed.
+/// Tracks whether the credentials that a starting controller read from its disk are still current. Only the quorum can
+/// confirm them, but the quorum needs authenticated connections in order to form. So peers are first authenticated
+/// against these possibly stale credentials. Until the credentials are confirmed, ApiVersions is the only Kafka request
+/// served. If they prove stale, the connections of those peers are closed.
 #[derive(Debug, Clone, Default)]
 pub struct ProvisionalAuth(Arc<watch::Sender<Option<bool>>>);
 

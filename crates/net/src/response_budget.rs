@@ -83,9 +83,9 @@ impl ResponseBudget {
         !self.share_queue.is_empty() || !self.batch_queue.is_empty()
     }
 
-    /// Returns how much one response may reserve while all other responses use `others` bytes. Large reservations come
-    /// only from the first half of the budget. The second half is handed out in hundreds of small parts, so that a few
-    /// clients that never read cannot exhaust the budget.
+    /// Returns how much one response may reserve while all other responses use `others` bytes. Large reservations are
+    /// granted only while less than half of the budget is in use. After that, a response gets 1/256 of the free memory
+    /// (at least `MIN_SHARE_BYTES`), so that a few clients that never read cannot exhaust the budget.
     fn share(&self, others: usize) -> usize {
         let free = self.limit.saturating_sub(others);
         if free < MIN_SHARE_BYTES {
@@ -94,8 +94,9 @@ impl ResponseBudget {
         ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
-    /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). The batch is counted as
-    /// at most a quarter of the budget, because a batch of any size must be sent eventually (KIP-74).
+    /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). A batch of any size
+    /// must be sent eventually (KIP-74). So for this check, a batch larger than a quarter of the budget counts as only
+    /// that quarter.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
         self.fits_beyond_share(others, bytes.min(self.limit / 4))
     }

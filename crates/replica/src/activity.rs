@@ -8,8 +8,8 @@ use parking_lot::{Mutex, MutexGuard};
 /// The replicas that were used since the last checkpoint. The next checkpoint visits only these.
 pub(crate) type Activity<R> = Arc<Mutex<Vec<Weak<R>>>>;
 
-/// A mutex that records its replica as active whenever it is locked, so that the next checkpoint cannot miss a change
-/// of its content.
+/// A mutex around a replica's state. Locking it marks the replica as active. Checkpoints visit only active replicas, so
+/// the mark ensures that the next checkpoint sees every change.
 pub(crate) struct WatchedMutex<T, R> {
     content: Mutex<T>,
     replica: Weak<R>,
@@ -37,8 +37,8 @@ impl<T, R> WatchedMutex<T, R> {
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let guard = self.content.lock();
-        // Mark the replica as active while `content` is locked, so that the resulting checkpoint sees the complete
-        // change.
+        // Mark the replica as active only after taking the lock. A checkpoint that sees the mark then has to wait for
+        // the lock, so it cannot miss the caller's change.
         self.mark_active();
         guard
     }

@@ -89,8 +89,8 @@ pub struct ReplicaConfig {
 #[derive(Debug, Clone)]
 pub struct RemoteConfig {
     pub bucket: Arc<dyn Bucket>,
-    /// An id that is chosen randomly by each process, so that a clone of this broker never writes to the same
-    /// object key.
+    /// A random id that each process puts into its object keys. Even two processes with the same broker id, such as a
+    /// cloned machine, therefore never write to the same key.
     pub writer_id: u32,
     /// How often leaders look for records to copy or to expire (`remote.log.manager.task.interval.ms`).
     pub task_interval: Duration,
@@ -179,9 +179,9 @@ pub struct StreamTimeouts {
 
 impl StreamTimeouts {
     pub fn of_session(session_timeout: Duration) -> StreamTimeouts {
-        // Clamp the session timeout. Below 1 s, the stream timeouts would leave no time for pings. Above 10 s, a
-        // follower would drop out of the ISR (with the default `replica.lag.time.max.ms`) before it replaces a dead
-        // connection.
+        // The stream timeouts are derived from the session timeout, clamped to between 1 s and 10 s. Shorter timeouts
+        // would leave no time for pings. With longer ones, a follower with a dead connection would drop out of the ISR
+        // (at the default `replica.lag.time.max.ms`) before it reconnects.
         let session = session_timeout.clamp(Duration::from_secs(1), Duration::from_secs(10));
         StreamTimeouts {
             connect: session / 2,

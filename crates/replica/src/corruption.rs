@@ -14,8 +14,8 @@ use tokio::sync::Notify;
 
 const MIN_RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const MAX_RETRY_BACKOFF: Duration = Duration::from_secs(10);
-/// The maximum retry backoff for a repair that needs an operator's action. The backoff is long, because each attempt
-/// makes the other replicas read their corrupt segments again.
+/// The maximum backoff between attempts at a repair that needs an operator, for example because no replica has an
+/// intact copy. The backoff is long, because each attempt makes the other replicas reread their corrupt segments.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of offset ranges that `list_ranges` prints.
@@ -122,7 +122,8 @@ impl Findings {
         true
     }
 
-    /// Changes the offset in a corruption report's key to the base offset of the affected segment.
+    /// Corruption may first be reported under any offset in a segment. Moves the report from `key` to the key with the
+    /// segment's base offset.
     pub fn move_to(&self, key: SegmentKey, base_offset: Offset) {
         let mut open = self.open.lock();
         if let Some(finding) = open.remove(&key) {

@@ -186,7 +186,8 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Sets `cause` on the `LeftIsr` incidents of `broker` that are not logged yet and have no specific cause.
+    /// Records why `broker` left ISRs. `cause` replaces the generic cause in the broker's `LeftIsr` incidents that have
+    /// not been logged yet.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {
         let mut tallies = self.tallies.lock();
         for too_few in [false, true] {
@@ -202,7 +203,7 @@ impl Incidents {
         self.tallies.lock().values().map(IncidentCount::due).min()
     }
 
-    /// Takes the lines that are due, in the order in which their incidents began.
+    /// Removes the incidents that are due to be logged, and returns one log line for each, oldest incident first.
     pub fn take_due(&self, now: MonotonicTime) -> Vec<(Level, String)> {
         let mut due: Vec<_> = self.tallies.lock().extract_if(.., |_, tally| tally.due() <= now).collect();
         due.stable_sort_by_key(|(_, tally)| tally.first);

@@ -56,9 +56,9 @@ impl MeteredBucket {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and the last `MAX_FAILURES` requests
-    /// have failed. Without this early failure, thousands of partitions would time out one after the other during an
-    /// outage, which would delay their retention.
+    /// Acquires a permit for an object storage request from the semaphore `of`. Fails if it had to wait for the permit
+    /// and, by then, the last `MAX_FAILURES` requests have failed. Without this, thousands of partitions would time out
+    /// one after the other during an outage, which would delay their retention.
     pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
         if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
             return Ok(permit);
@@ -70,7 +70,8 @@ impl MeteredBucket {
             .ok_or_else(|| BucketError::Failed("the latest requests to object storage failed".to_owned()))
     }
 
-    /// Waits until the quota covers the earlier transfers, then charges `bytes` to the quota.
+    /// Throttles a transfer of `bytes`. Waits until earlier transfers no longer exceed the quota's rate, and then
+    /// charges `bytes` to the quota.
     async fn pace(&self, bytes: u64) {
         let rate = || Some(self.bytes_per_second.load(Ordering::Relaxed)).filter(|rate| *rate < i64::MAX);
         if rate().is_none() {
@@ -101,8 +102,8 @@ impl MeteredBucket {
     }
 }
 
-/// Each call of the wrapped `bucket` is made inside an `async` block, so that it does not start before `request` has
-/// acquired a permit.
+/// Each method calls the wrapped `bucket` inside an `async` block. This keeps the call from starting before `request`
+/// has acquired a concurrency permit.
 impl Bucket for MeteredBucket {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
         Box::pin(async move {

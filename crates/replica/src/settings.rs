@@ -144,7 +144,7 @@ fn retention(settings: &TopicConfig) -> (i64, i64) {
     if settings.cleanup_policy.delete { (settings.retention_ms, settings.retention_bytes) } else { (-1, -1) }
 }
 
-/// Like [`retention`], for the local log.
+/// Returns the retention time and size for the part of the log on local disk. See also [`retention`].
 fn local_retention(settings: &TopicConfig) -> (i64, i64) {
     const AS_WHOLE: i64 = -2;
     let is_copied = settings.remote_storage_enable && !settings.remote_log_copy_disable;

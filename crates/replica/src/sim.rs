@@ -88,8 +88,8 @@ impl CommitWait {
 pub struct DeletionWait {
     partition: Arc<Partition>,
     deleted: RecordsDeleted,
-    /// A future that completes when the metadata has the new start offset of a tiered log. `None`
-    /// after it has completed.
+    /// In a tiered log, the new start offset is first committed to the cluster metadata. This future waits for that
+    /// commit, and is `None` afterwards.
     moving: Option<BoxFuture<'static, Result<Option<Offset>, DeleteRecordsError>>>,
     tiered_start: Option<Offset>,
     receiver: Option<oneshot::Receiver<CommitOutcome>>,
@@ -116,8 +116,8 @@ impl DeletionWait {
         }
     }
 
-    /// Returns the current low watermark. It can fall below the result of `state` if a broker with
-    /// older records comes back online.
+    /// Returns the current low watermark, the smallest log start offset among the live replicas. It can be lower than
+    /// the offset that `state` returned, if a broker that missed the deletion has come back online.
     pub fn low_watermark(&self) -> Option<Offset> {
         self.partition.low_watermark()
     }
@@ -127,8 +127,8 @@ impl DeletionWait {
         self.tiered_start.is_some()
     }
 
-    /// Polls `moving`. Once the metadata has the new start offset, starts to wait for the followers to delete the
-    /// records.
+    /// Checks whether the new start offset has been committed to the cluster metadata. If so, starts to wait for the
+    /// followers to delete the records.
     fn wait_for_replicas(&mut self) -> Result<(), DeleteRecordsError> {
         let Some(moving) = &mut self.moving else { return Ok(()) };
         let Poll::Ready(moved) = moving.as_mut().poll(&mut Context::from_waker(Waker::noop())) else { return Ok(()) };
@@ -268,8 +268,8 @@ impl SteppedReplicas {
         flushes
     }
 
-    /// Takes the next step of each journal rotation that is due or in progress. Returns whether any rotation is still
-    /// in progress.
+    /// Takes the next step of each journal rotation that is due or in progress. A rotation empties the journal by
+    /// making its records durable in the segments. Returns whether any rotation is still in progress.
     pub fn write_behind(&mut self) -> bool {
         let inner = &self.manager.inner;
         for (turn, directory) in self.turns.iter_mut().zip(inner.directories.iter()) {

@@ -23,8 +23,8 @@ thread_local! {
     static HELD: RefCell<Option<Vec<Wake>>> = const { RefCell::new(None) };
 }
 
-/// A guard that defers this thread's wake-ups of other threads until it is dropped. Drop it before
-/// waiting for anything.
+/// While this guard lives, wake-ups that this thread sends to other threads are queued. They are delivered when the
+/// guard is dropped. Drop it before blocking, because the threads that it would wake may be the ones being waited for.
 #[must_use]
 pub struct HeldWakes {
     is_outermost: bool,

@@ -106,7 +106,8 @@ mod tests {
         assert_eq!(allowances.distribute(0, 100), []);
     }
 
-    /// A follower keeps retrying a subscription that the leader rejects.
+    /// A follower keeps resubscribing to a partition that the leader rejects, with a new subscription id each time. The
+    /// other subscriptions must still get their turns at the replication quota.
     #[test]
     fn repeated_subscriptions_take_no_allowance_from_others() {
         let mut allowances = throttled([1, 2, 3]);

@@ -8,10 +8,10 @@ use raftsman_types::MonotonicTime;
 const BYTE: i128 = 1_000_000_000;
 /// Unused quota accumulates for at most this long.
 const MAX_SAVED: Duration = Duration::from_secs(1);
-/// The quota can be overdrawn by at most this much time's worth of bytes at the configured rate. Without this cap, one
-/// large batch could stall replication for an hour at a low rate. Kafka also forgets any excess after ten seconds.
+/// Limits the quota's debt to the bytes that accrue in this time. Without the limit, one large batch could stall
+/// replication for an hour at a low rate. Kafka also forgets any excess after ten seconds.
 const MAX_OWED: Duration = Duration::from_secs(10);
-/// Once the quota is used up, transfers pause until it holds this much time's worth of bytes at the configured rate.
+/// Once the quota is used up, transfers pause until it holds the bytes that accrue in this time.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
 
 /// The replication throttle (KIP-73): a token bucket for the bytes that a broker sends, or receives, for throttled

@@ -12,11 +12,13 @@ const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// The window stops limiting catch-up traffic once this many bytes were sent with no append to any of the follower's
 /// partitions. Without appends, catch-up traffic cannot delay any produce request.
 const QUIET_FROM_BYTES: usize = 64 << 20;
-/// The cap on `earned_bytes`: extra catch-up bytes that may be sent even when the window is full. If the follower lags
-/// in a partition, each append to that partition adds its size to `earned_bytes`.
+/// The cap on `earned_bytes`, the allowance of catch-up bytes that may be sent even when the window is full. Each
+/// append to a partition in which the follower lags adds its size to the allowance, so that catch-up outpaces the
+/// producers.
 const MAX_EARNED_BYTES: usize = 8 << 20;
-/// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns. The caller checks whether producers now
-/// wait for them. The number is limited because these checks delay newly produced records.
+/// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns. For each one, the caller checks whether
+/// acks=all producers now depend on the follower catching up. The number is limited because these checks delay the
+/// sending of newly produced records.
 const CHECKED_PER_TICK: usize = 256;
 
 /// Limits the unacknowledged catch-up records in flight to one follower.
@@ -109,8 +111,8 @@ impl CatchUpWindow {
         position.and_then(|position| self.waiting.remove(position)).is_some()
     }
 
-    /// Makes the next tick return all waiting subscriptions, because acks=all requests may now be waiting for the
-    /// follower in any of their partitions.
+    /// Makes the next tick return all waiting subscriptions for a recheck, not only the first ones. Call it when a
+    /// partition has too few in-sync replicas: its acks=all requests then fail until a follower has caught up.
     pub fn check_all(&mut self) {
         self.checks_all = self.has_waiting();
     }
@@ -124,9 +126,9 @@ impl CatchUpWindow {
         self.has_waiting() && self.is_open()
     }
 
-    /// Frees the window space of records that were sent at least `COUNTED_FOR` ago. Dequeues and returns the
-    /// first waiting subscriptions, or all after [`check_all`](Self::check_all), so that the caller can check
-    /// whether producers now wait for the follower.
+    /// Frees the window space of records that were sent at least `COUNTED_FOR` ago. Dequeues and returns the first
+    /// `CHECKED_PER_TICK` waiting subscriptions, or all of them after [`check_all`](Self::check_all). The caller checks
+    /// for each whether acks=all producers now depend on the follower catching up.
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
         let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
         self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();

@@ -13,11 +13,12 @@ use std::ops::Range;
 
 use raftsman_types::Offset;
 
-/// What one replica knows about the removal of tombstones and markers in its partition.
+/// Tracks, for one replica, the offset below which compaction may remove tombstones and transaction markers.
 #[derive(Debug, Clone)]
 pub struct CompactionGuard {
     replicated_offset: Offset,
-    /// The highest value that `replicated_offset` has had. `replicated_offset` can decrease when a replica is added.
+    /// Compaction may already have removed tombstones and markers below this offset. Unlike `replicated_offset`, which
+    /// can decrease when a replica is added, this offset never decreases.
     removable_below: Offset,
 }
 

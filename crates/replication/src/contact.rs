@@ -30,8 +30,9 @@ pub struct ControllerContact {
     last: MonotonicTime,
     /// The `MetadataImage::version` that this broker's replicas have applied.
     metadata_version: u64,
-    /// Heartbeat responses that are ahead of this broker's metadata, as (`MetadataImage::version`, heartbeat send
-    /// time). Each response renews the session once this broker has applied its version.
+    /// Heartbeat responses that named a newer metadata version than this broker has applied, as
+    /// (`MetadataImage::version`, heartbeat send time). Such a response renews the session only once this broker has
+    /// applied that version.
     waiting: VecDeque<(u64, MonotonicTime)>,
     /// Whether the controller has fenced this broker or no longer knows its registration, while this broker's metadata
     /// does not show the new leaders yet.

@@ -64,8 +64,9 @@ impl CreditWindow {
             self.target = self.min_size;
             return;
         }
-        // Reset `shortest_round` whenever the window is at its minimum size. A rise in network latency shrinks the
-        // window to that size, and the reset lets it grow again for the new latency.
+        // `shortest_round` estimates the round-trip time. If network latency rises, the old estimate is too short, and
+        // the window shrinks to its minimum size. So restart the estimate at that size, which lets the window grow
+        // again.
         self.shortest_round = if round.size == self.min_size { took } else { self.shortest_round.min(took) };
         self.target = (2.0 * round.bytes as f64 * self.shortest_round.div_duration_f64(took)) as usize;
     }

@@ -56,7 +56,8 @@ pub fn compare(follower: LogEnd, leader: LeaderLog) -> LogComparison {
         return LogComparison::OutOfRange;
     }
     if follower.last_epoch == LeaderEpoch::NONE {
-        // A log without epochs has no records. It is new, or was emptied and now starts at its end offset.
+        // The follower's log has no epochs, so it has no records that could diverge. It is new, or was emptied and now
+        // starts at its end offset.
         return if follower.end <= leader.end { LogComparison::Agree } else { LogComparison::OutOfRange };
     }
     match leader.epoch_end {

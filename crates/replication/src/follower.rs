@@ -60,7 +60,7 @@ pub enum FollowerEvent {
     /// The log start offset has changed, or has become durable.
     LogStartMoved {
         log_start_offset: Offset,
-        /// The log start that would be restored after a crash.
+        /// The durable log start offset, which recovery would restore after a crash.
         durable_log_start_offset: Offset,
     },
     /// The leader says that the logs diverge.
@@ -100,25 +100,25 @@ pub enum FollowerEffect {
         last_epoch: LeaderEpoch,
         /// All records below this offset are on the disk.
         flushed_offset: Offset,
-        /// The log start that would survive a crash.
+        /// The durable log start offset, which recovery would restore after a crash.
         log_start_offset: Offset,
     },
     /// Write the received records and report [`Appended`](FollowerEvent::Appended),
     /// [`AppendRejected`](FollowerEvent::AppendRejected) or [`DiskFull`](FollowerEvent::DiskFull).
     Append,
-    /// Truncate the log and its epochs at this offset, even if no record is removed, and report
-    /// [`Truncated`](FollowerEvent::Truncated).
+    /// Truncate the log and its leader epoch cache at `to`, and report [`Truncated`](FollowerEvent::Truncated). This is
+    /// needed even if `to` is the log end, to remove epochs that have no records.
     Truncate { to: Offset },
     /// Delete the whole log, restart it at this offset and report [`Truncated`](FollowerEvent::Truncated).
     Restart { at: Offset },
     /// Tell the leader which records this replica has.
     Ack {
         subscription: u32,
-        /// All records below this offset are written.
+        /// All records below this offset are written to the log, but not necessarily flushed.
         written_offset: Offset,
         /// All records below this offset are on the disk.
         flushed_offset: Offset,
-        /// The log start that would survive a crash.
+        /// The durable log start offset, which recovery would restore after a crash.
         log_start_offset: Offset,
     },
     /// Tell the leader that this subscription is over because the disk is full.
@@ -163,7 +163,7 @@ pub struct Follower {
     leaders_high_watermark: Offset,
     /// The latest log start offset received from the leader. It may be beyond this log's end.
     leaders_log_start: Offset,
-    /// The log start that would survive a crash.
+    /// The durable log start offset, which recovery would restore after a crash.
     durable_start: Offset,
     /// Whether records have arrived for the current subscription.
     has_data: bool,
@@ -349,7 +349,8 @@ impl Follower {
             // The records do not continue this log. Subscribe again to tell the leader the correct position.
             return self.subscribe(effects);
         }
-        // The high watermark must not pass the log end, so only store the leader's value now. `on_append` applies it.
+        // The leader's high watermark may cover records that are not appended here yet. So only remember it now:
+        // `on_append` advances this replica's high watermark after the append.
         self.leaders_high_watermark = high_watermark;
         self.leaders_log_start = log_start_offset;
         effects.push(FollowerEffect::Append);

@@ -3,7 +3,7 @@ use raftsman_types::Offset;
 /// When a record counts as stored on a replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Durability {
-    /// The record has been written to the kernel, as in Kafka.
+    /// The record has been written to the operating system's page cache, which is all that Kafka requires.
     Written,
     /// The record has been flushed to disk.
     #[default]

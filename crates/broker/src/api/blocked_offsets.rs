@@ -37,7 +37,8 @@ impl BlockedOffsets {
     pub(super) fn insert(&self, at: TopicIdPartition, offset: Offset, isolation: Isolation, timestamp_ms: i64) {
         let mut entries = self.0.lock();
         if entries.len() >= MAX_ENTRIES {
-            // Clearing is safe: each consumer that is still waiting restores its entry with its next fetch.
+            // Clearing the cache loses nothing: a consumer that still waits for a delayed batch reads that batch again
+            // in its next fetch, which restores the entry.
             entries.clear();
         }
         let entry = Entry { timestamp_ms, read_at: Instant::now() };

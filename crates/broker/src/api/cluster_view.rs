@@ -46,9 +46,9 @@ impl<'a> ClusterView<'a> {
         fenced.filter_map(|broker| Some((&**broker, broker.listener(&self.listener)?)))
     }
 
-    /// Returns the broker that clients should send admin requests to. The first choice is the broker on the active
-    /// controller's node, so that tools show that node as the controller. Next come this broker, if it can forward
-    /// requests, and then any other broker.
+    /// Returns the broker that clients should send admin requests to, which tools show as the controller. The first
+    /// choice is the broker on the active controller's node, then this broker, then any other broker. This broker is
+    /// skipped while it has no contact with a controller, because it could not forward the requests.
     pub(crate) fn controller(&self) -> BrokerId {
         let can_forward = |id: &BrokerId| self.in_contact || *id != self.this_broker;
         let able: Vec<BrokerId> = self.brokers().map(|(broker, _)| broker.id).filter(can_forward).collect();

@@ -8,8 +8,10 @@
 //! Clients often share the inter-broker listener. A broker therefore trusts the user name only if the incarnation id is
 //! valid, the principal has ClusterAction, and the API is one that the console uses.
 //!
-//! A broker that connects without authentication is recognized by its client id, so that the ACLs of anonymous clients
-//! do not apply to the broker. For [`SAMPLING_REQUESTS`], authenticated brokers are also recognized by their client id.
+//! A broker's own request can run as `Principal::Node`, to which ACLs do not apply. The request must arrive on the
+//! inter-broker listener with a registered broker's client id, from a principal with ClusterAction. If brokers connect
+//! without authentication, this covers all APIs, so that ACLs for anonymous clients do not restrict brokers. Otherwise
+//! it covers only [`SAMPLING_REQUESTS`].
 
 use std::net::IpAddr;
 
@@ -64,8 +66,8 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::AlterClientQuotas,
 ];
 
-/// The APIs with which a broker samples offsets for the console's charts. A broker needs only the ClusterAction
-/// permission for these APIs, which return no records and change no offsets.
+/// The APIs with which a broker samples offsets for the console's charts. They return no records and change no offsets,
+/// so the ClusterAction permission is enough for a broker to use them.
 const SAMPLING_REQUESTS: &[ApiKey] = &[
     ApiKey::Metadata,
     ApiKey::ListOffsets,

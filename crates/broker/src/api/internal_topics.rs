@@ -63,7 +63,7 @@ pub(crate) async fn create_share_state_topic(ctx: &Context) {
     create(ctx, &topic, ctx.state.share_states.creation()).await;
 }
 
-/// Logs which brokers are too old for transactions.
+/// Logs a rate-limited warning that names the brokers whose release does not support transactions.
 pub(crate) async fn warn_about_old_brokers(ctx: &Context) {
     let mut last_logged = ctx.state.transactions.creation().lock().await;
     if last_logged.is_none_or(|last| last.elapsed() > LOG_INTERVAL) {
@@ -78,8 +78,8 @@ pub(crate) async fn warn_about_old_brokers(ctx: &Context) {
     }
 }
 
-/// Creates a topic if it is missing, and waits up to `WAIT_TIMEOUT` until it exists. Once a request has timed out,
-/// later requests make only one attempt, so that they do not keep blocking their connections.
+/// Creates a topic if it is missing, and waits up to `WAIT_TIMEOUT` until it exists. After one request has waited in
+/// vain, later requests try once and return, because a waiting request blocks its client's connection.
 async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<Instant>>) {
     let InternalTopic { name, setting, keeps, replication_factor: wanted } = topic;
     let exists = |image: &Arc<MetadataImage>| image.topic_by_name(name).is_some();

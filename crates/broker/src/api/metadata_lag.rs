@@ -16,8 +16,8 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::{Context, Node};
 
-/// Returns how long a response with this error may wait until request handlers see the new metadata, or `None` if the
-/// response does not wait. The wait usually takes milliseconds.
+/// Returns the longest time for which a response with this error is delayed, or `None` if it is not delayed. The delay
+/// ends when request handlers see the metadata that caused the error, which usually takes milliseconds.
 fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     match rejection {
         ErrorCode::UnknownTopicOrPartition => Some(Duration::from_secs(5)),
@@ -26,8 +26,8 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     }
 }
 
-/// How long a Metadata or describe request waits for a new topic. The timeout allows for the slowest metadata change:
-/// another broker has just stopped, and this broker takes over hundreds of partitions.
+/// How long a Metadata or describe request waits for a new topic to become visible. The topic may be queued behind a
+/// slow metadata change, as when this broker takes over hundreds of partitions from a broker that has stopped.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// If this broker has received metadata that creates, deletes or expands one of `topics`, waits up to `TOPICS_TIMEOUT`

@@ -19,7 +19,8 @@ pub struct ProduceHistory {
     /// The most recent pair of transactional id and producer id that a transaction coordinator has verified.
     pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
     pub known_schemas: Mutex<KnownSchemas>,
-    /// When a request last gave up waiting for the schema registry, and the error message that it returned.
+    /// When a request on this connection last failed to load the schema registry, and the error message. Requests that
+    /// had arrived by then fail with the same message, instead of each waiting for another timeout.
     pub registry_failure: Mutex<Option<(Instant, String)>>,
 }
 

@@ -36,7 +36,8 @@ pub struct Api<S: 'static = BrokerState> {
     pub max_version: i16,
     /// Whether a request may start while earlier requests of this API on the same connection are still running.
     pub(super) overlaps: bool,
-    /// The permissions that are checked on this node, by the registry or the handler.
+    /// The permissions that the registry or the API's handler checks. Excludes those that the active controller checks
+    /// for a forwarded request.
     pub(super) permissions: &'static [Right],
     pub(super) begin: Begin<S>,
 }
@@ -237,8 +238,8 @@ impl Node for BrokerState {
     }
 
     fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
-        // A disabled group protocol is not advertised, because clients choose the newer protocol whenever it is
-        // offered.
+        // Do not advertise the APIs of a disabled group protocol. Clients choose the newer protocol whenever it is
+        // offered, and would then fail.
         let has_consumer_groups = groups::serves_consumer_groups(self);
         let has_share_groups = share::serves_share_groups(self);
         let has_streams_groups = groups::serves_streams_groups(self);
@@ -272,8 +273,8 @@ impl<S> Api<S> {
 
 type Handled = Result<HandlerResponse<Box<dyn AnyMessage>>, CloseReason>;
 
-/// Decodes a request body. As in Kafka, trailing bytes are ignored. `body` is consumed, so that only the decoded
-/// request still references the frame's buffer.
+/// Decodes a request body. As in Kafka, trailing bytes are ignored. `body` is taken by value, so that the frame's
+/// buffer is freed as soon as the decoded request no longer references it.
 pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, CloseReason> {
     contain("decoding a request", || R::decode(&mut body, version))?
         .map_err(|e| CloseReason::because(format!("a malformed {} request of version {version}: {e}", R::KEY)))
@@ -459,9 +460,9 @@ impl ConnectionDispatcher for ClientConnection {
         self.prepare(frame, caller, true)
     }
 
-    /// Dispatches a request without applying quotas. With quotas, an unauthenticated client could use up the quota of
-    /// any client id, and could fill the broker's table of quota usage. All SASL exchanges would also share the quota
-    /// of `ANONYMOUS`.
+    /// Dispatches a request of a client that has not authenticated yet, without applying quotas. Otherwise such a
+    /// client could use up the quota of any client id, and could fill the broker's table of quota usage. All SASL
+    /// exchanges would also share the quota of `ANONYMOUS`.
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }

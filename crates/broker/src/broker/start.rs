@@ -231,8 +231,8 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     is_current
 }
 
-/// How long connections stay in the listen backlog at startup while this broker is still fenced. After that, their
-/// requests are rejected so that clients try other brokers.
+/// How long a starting broker waits to be unfenced before it accepts connections. Clients wait in the listen backlog
+/// meanwhile. If the broker is still fenced afterwards, it rejects their requests, so that they try other brokers.
 const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
 /// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` rejects

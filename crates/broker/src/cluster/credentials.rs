@@ -38,9 +38,10 @@ impl Credentials for MetadataCredentials {
     }
 }
 
-/// Returns a secret that all nodes share: the lowest log directory id of the broker with the lowest id. A directory id
-/// is random, and survives restarts and disk failures. Only DescribeQuorum reveals directory ids, and that API requires
-/// the same permission as listing users.
+/// Returns the secret that seeds the fake SCRAM salts for unknown users, which must be the same on all nodes. The
+/// secret is the lowest log directory id of the broker with the lowest id. A directory id is random, and survives
+/// restarts and disk failures. Only DescribeQuorum reveals directory ids, and a caller who may use that API may also
+/// list the users.
 fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
     let broker = image.brokers.values().next()?;
     broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()

@@ -50,7 +50,8 @@ impl MetadataCache {
         Some(self.quota_generation.load(Ordering::Acquire)).filter(|generation| *generation > 0)
     }
 
-    /// Sets the channel from which `received` reads the images that are not published yet. Later calls have no effect.
+    /// Sets the channel on which metadata images arrive from the controller, before this broker has applied them. The
+    /// `received` method reads from it. Only the first call has an effect.
     pub(crate) fn receive_from(&self, images: watch::Receiver<Arc<MetadataImage>>) {
         self.received.get_or_init(|| images);
     }
@@ -79,8 +80,9 @@ impl MetadataCache {
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
         let mut other = image;
-        // Update the quota generation under the image's lock, so that whoever sees the new generation also loads the
-        // new image. Drop the old image only after the lock is released.
+        // `quota_generation` tells readers that their cached quotas may be stale. Update it under the image's lock, so
+        // that a reader that sees the new value also loads the new image. The old image is dropped after the lock is
+        // released.
         self.image.send_modify(|shown| {
             std::mem::swap(shown, &mut other);
             self.quota_generation.store(quota_generation(shown), Ordering::Release);

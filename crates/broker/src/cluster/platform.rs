@@ -32,8 +32,8 @@ fn output_of(program: &str, arguments: &[&str]) -> io::Result<String> {
 mod tests {
     use super::*;
 
-    /// The output of a failed command must not become the boot id. It would be the same after a reboot, and would hide
-    /// the reboot.
+    /// The output of a failed command must not become the boot id. That output would be the same after a reboot, so the
+    /// reboot would go undetected.
     #[test]
     fn only_a_successful_command_provides_the_portable_boot_id() {
         assert_eq!(output_of("sh", &["-c", "echo id; echo warning >&2"]).unwrap(), "id\n");

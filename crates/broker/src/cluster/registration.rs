@@ -28,16 +28,16 @@ pub(crate) struct Registration {
     pub(crate) corrupt: Vec<TopicIdPartition>,
     /// The broker's `log.durability` setting.
     pub(crate) durability: Durability,
-    /// Whether `server.properties` cordons all log directories.
+    /// Whether `server.properties` cordons all log directories, which means that they accept no new replicas.
     pub(crate) is_cordoned: bool,
     /// The supported features, each with its lowest and highest level.
     pub(crate) features: Vec<(&'static str, i16, i16)>,
 }
 
 impl Registration {
-    /// Builds the registration request. A process that registers again without a restart has lost no unflushed data, so
-    /// it reports its previous broker epoch as the clean-shutdown epoch. `missing` contains the replicas that the
-    /// metadata lists but the broker does not have.
+    /// Builds the registration request. A broker that registers again without a restart has lost no unflushed data. To
+    /// tell the controller so, it reports its previous broker epoch as the epoch of a clean shutdown. `missing`
+    /// contains the replicas that the metadata lists but the broker does not have.
     pub(super) fn request(
         &self,
         broker_status: &BrokerStatus,

@@ -12,11 +12,12 @@ use super::{ControllerClient, MetadataCache};
 
 const DISK_INTERVAL: Duration = Duration::from_millis(250);
 const BUCKET_INTERVAL: Duration = Duration::from_secs(2);
-/// The maximum number of replicas in one report.
+/// The maximum number of removed replicas in one `ReportRemovalsRequest` to the controller.
 const MAX_REPLICAS_PER_REPORT: usize = 10_000;
 
-/// Reports removals until the metadata channel closes. Sleeps while the metadata lists no deleted topics, no topics
-/// restored by an undelete, and no abandoned prefixes in object storage.
+/// Periodically tells the controller which data of deleted topics is gone, until the metadata channel closes. Disks are
+/// checked only while the metadata lists deleted or undeleted (restored) topics. Object storage is cleaned up only
+/// while the metadata lists abandoned prefixes, whose objects are to be deleted.
 pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &ControllerClient, cache: &MetadataCache) {
     let of_disks = async {
         let mut images = cache.subscribe();

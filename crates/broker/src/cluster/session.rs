@@ -37,8 +37,8 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn wants_fence(&self) -> bool;
     /// The duration of the longest flush since the last call, among flushes that can delay acknowledgements.
     fn take_longest_flush(&self) -> Option<Duration>;
-    /// Whether heartbeats should report this broker's flush time and scheduling delay. The controller compares these
-    /// values between brokers to detect slow nodes.
+    /// Whether heartbeats should report this broker's flush time and scheduling delay, which the controller compares
+    /// between brokers to detect slow ones. False during the catch-up after startup, when flushes are slow.
     fn is_comparable(&self) -> bool;
     /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
     /// report them, before it may be unfenced.
@@ -131,8 +131,8 @@ impl Session {
                         ErrorCode::InconsistentClusterId | ErrorCode::UnsupportedVersion => {
                             return Err(reply.error_message);
                         }
-                        // This node's previous process may still have a session, which expires soon if that process has
-                        // exited.
+                        // Retry, because the duplicate may be this node's previous process. If that process has exited,
+                        // its session expires soon.
                         ErrorCode::DuplicateBrokerRegistration => {
                             if rejections.proves_duplicate(Instant::now(), self.session_timeout) {
                                 return Err(format!("node.id={}: {}", self.broker_status.node_id, reply.error_message));
@@ -178,8 +178,8 @@ impl Session {
                 }
                 StreamEnd::ReplicasMissing => {
                     self.broker_status.set_unfenced(false);
-                    // Back off to avoid a busy loop. A controller of an older release responds to the next
-                    // RegisterBroker with the existing registration, so the replicas may still count as missing.
+                    // Back off before registering again, to avoid a busy loop. A controller of an older release just
+                    // returns the existing registration, so the replicas may still count as missing afterwards.
                     tokio::time::sleep(RETRY).await;
                     return;
                 }
@@ -250,7 +250,8 @@ impl Session {
                 due = ticks.tick() => {
                     scheduling_delay = Some(due.elapsed());
                     if due.elapsed() > self.session_timeout / 2 {
-                        // This process was paused and may have unread responses, so restart the response timeout.
+                        // A tick this late means that this process was paused. Responses may be waiting unread, so
+                        // restart the response timeout.
                         last_reply = Instant::now();
                     }
                 }
@@ -309,8 +310,8 @@ impl Session {
         Ok(())
     }
 
-    /// Sends a heartbeat, unless replicas that the metadata expects on this broker are missing. The broker has to
-    /// report missing replicas by registering again, and a heartbeat could get it unfenced before that report.
+    /// Sends a heartbeat, unless replicas that the metadata expects on this broker are missing. The broker must first
+    /// report those by registering again. A heartbeat could get it unfenced before the controller knows of the loss.
     fn send_heartbeat(
         &self,
         stream: &mut Heartbeats,

@@ -41,8 +41,8 @@ impl MemoryBudgets {
         let part = |divisor: usize, min_mib: usize, max_mib: usize| {
             limit.map_or(max_mib * MIB, |limit| (limit / divisor).clamp(min_mib * MIB, max_mib * MIB))
         };
-        // Beyond 64 MiB, `recent_batches` and `pending_appends` grow more slowly with the limit, to leave memory for
-        // the page cache.
+        // `recent_batches` and `pending_appends` each get 1/32 of the limit up to 64 MiB, or 1/`divisor` of it up to 1
+        // GiB if that is more. The slower growth beyond 64 MiB leaves memory for the page cache.
         let batches = |divisor: usize| part(32, 1, 64).max((limit.unwrap_or(0) / divisor).min(1024 * MIB));
         MemoryBudgets {
             limit,

@@ -38,7 +38,7 @@ pub struct BrokerConfig {
     pub node_id: BrokerId,
     /// The cluster id in `meta.properties`; `None` until the broker has first registered.
     pub cluster_id: Option<Arc<str>>,
-    /// `listeners` with `advertised.listeners` and `listener.security.protocol.map`.
+    /// The listeners, built from `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
     pub listeners: Vec<ListenerConfig>,
     /// `inter.broker.listener.name`: which of the listeners other brokers use.
     pub inter_broker_listener: Arc<str>,
@@ -130,8 +130,8 @@ pub struct BrokerConfig {
     /// Every key of `server.properties` as it was given, for DescribeConfigs and for keys that other modules read
     /// themselves.
     pub raw: BTreeMap<String, String>,
-    /// The value in effect for each setting whose configured or default value was overridden, for DescribeConfigs. The
-    /// cause may be the machine, other settings or a limit.
+    /// The effective values of the settings that the node derives from the machine, from other settings or from a
+    /// limit. DescribeConfigs returns these instead of the configured or default values.
     pub in_force: BTreeMap<&'static str, String>,
     /// Reads and changes the process's log levels.
     pub loggers: Arc<dyn Loggers>,

@@ -42,8 +42,8 @@ pub struct Limit {
 }
 
 impl Limit {
-    /// Returns the group's override `own`, or the default without an override. An override is clamped to `min..=max`,
-    /// because the bounds may have changed since the override was set.
+    /// Returns the value that applies to a group: its override `own`, or the default if it has none. The override is
+    /// clamped to `min..=max`, because the bounds may have changed since it was set.
     pub fn of(self, own: Option<i32>) -> i64 {
         own.map_or(self.default, |own| i64::from(own).max(self.min).min(self.max))
     }

@@ -129,7 +129,7 @@ impl CoordinatorLog for ReplicaManager {
     }
 
     fn is_serving(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> bool {
-        // This lookup succeeds only on a leader that may serve requests. The returned offset does not matter.
+        // Use an epoch lookup as a leadership check: it succeeds only on a leader that may serve requests.
         self.offset_for_leader_epoch(at, Some(leader_epoch), leader_epoch).is_ok()
     }
 }

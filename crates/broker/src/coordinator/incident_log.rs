@@ -7,7 +7,8 @@ use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
 /// The rate limit window for log lines of one kind. Suppressed lines are summarized when the window ends.
 const WINDOW: Duration = Duration::from_secs(10);
-/// The maximum number of log lines of one `Line::kind` per `WINDOW`: in total, and for one group or transactional id.
+/// The maximum number of log lines of one `Line::kind` per `WINDOW`. `MAX_LINES_PER_NAME` is the same limit for a
+/// single group or transactional id.
 const MAX_LINES: u32 = 20;
 const MAX_LINES_PER_NAME: u32 = 3;
 
@@ -89,7 +90,7 @@ impl IncidentLog {
         lines
     }
 
-    /// When the next summary is due.
+    /// When the next summary of suppressed log lines is due. `None` if no lines were suppressed.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         self.windows.values().filter(|window| window.skipped.is_some()).map(|window| window.limiter.period_end()).min()
     }

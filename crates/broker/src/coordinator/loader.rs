@@ -92,7 +92,7 @@ pub(super) struct LoadRange {
 
 impl LoadRange {
     /// Returns the range of the whole log, if this broker leads the partition in this epoch. The log cannot grow during
-    /// the load, because only the shard being loaded appends to it.
+    /// the load, because its only writer is the coordinator that is being loaded.
     pub fn make(
         log: &dyn CoordinatorLog,
         at: TopicIdPartition,

@@ -49,8 +49,9 @@ impl MarkerWriter {
             for (topic, index) in marker.partitions.iter().cloned() {
                 let found = image.topic_by_name(&topic).and_then(|topic| topic.partition(index));
                 match found.map(|found| found.leader) {
-                    // The topic id has changed or is gone, so the topic was deleted. Once the transaction coordinator
-                    // learns of the deletion, it keeps the marker in case the topic is undeleted.
+                    // The topic's id has changed or is gone, so the topic was deleted. Report an error, not success: a
+                    // deleted topic can be undeleted, so the transaction coordinator keeps the marker once it learns of
+                    // the deletion.
                     _ if marker.topic_ids.mismatches(&topic, &image) => {
                         unled.push(((topic, index), ErrorCode::UnknownTopicId));
                     }

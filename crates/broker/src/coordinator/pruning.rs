@@ -18,7 +18,8 @@ use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use super::{RequestContext, SHARE_STATE_TOPIC};
 
-/// The pause between pruning rounds. It lets a round's snapshots reach the disks before older records are deleted.
+/// The pause between pruning rounds. One round writes new snapshots, and the next deletes the records that they
+/// replace. The pause lets the snapshots reach the disks first.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of share-partition states that are rewritten concurrently.
 const MAX_WRITES: usize = 256;
@@ -43,7 +44,7 @@ pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
 pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> Obsolete {
     let mut next = Obsolete::new();
     let config = runtime.image().topic_config(SHARE_STATE_TOPIC, None, &StaticSettings::default());
-    // An invalid topic config is not logged here, because the replica manager reports it.
+    // Skip pruning if the topic is compacted or its config is invalid. The replica manager logs an invalid config.
     if !config.is_ok_and(|config| !config.cleanup_policy.compact) {
         return next;
     }
@@ -68,8 +69,8 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
 /// Writes a new snapshot of every share-partition if most of the log is obsolete. Returns the offset below which
 /// records may be deleted, because every share-partition has a committed snapshot at or above that offset.
 async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Option<Offset>, ErrorCode> {
-    // Read the log end offset before listing the keys. A share-partition that the listing misses then has all its
-    // records at or above that offset, so pruning keeps them.
+    // Read the log end offset before listing the share-partitions. One that is created after the listing gets no new
+    // snapshot, but all its records are at or above that offset, so pruning keeps them.
     let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };
     let records = usize::try_from(log.log_end_offset - log.log_start_offset).unwrap_or(0);
     let keys: Option<Vec<Key>> = driver.inspect(|_, state| {

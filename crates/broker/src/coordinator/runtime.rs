@@ -140,9 +140,9 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
-    /// Waits a limited time if the shard for `name` is about to become active on this broker. Returning an error
-    /// instead would be slower, because a client's retry backoff is longer than this wait. Some clients do not retry at
-    /// all.
+    /// Waits a limited time if this broker is about to become the coordinator for `name`, a group ID or transactional
+    /// ID. Returning an error immediately would delay the client more, because its retry backoff is longer than this
+    /// wait. Some clients would not retry at all.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
@@ -194,9 +194,9 @@ impl<M: Machine> Runtime<M> {
         incidents.next_deadline()
     }
 
-    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. If this broker
-    /// cannot be sure that it still leads the shard's partition, it first asks the followers to confirm that. This
-    /// prevents a response from stale state.
+    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. If this broker may
+    /// have lost the leadership of the shard's partition, it first waits for the followers to confirm its leadership.
+    /// Otherwise a replaced coordinator could respond with stale state.
     pub async fn ask(
         &self,
         driver: &Arc<ShardDriver<M>>,

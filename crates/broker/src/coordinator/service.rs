@@ -27,7 +27,8 @@ pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Opt
 #[derive(Clone)]
 pub struct CoordinatorService {
     pub(super) runtime: Arc<Runtime<Groups>>,
-    /// Held while the offsets topic is being created, so that only one creation request is sent.
+    /// Held while `__consumer_offsets` is being created, so that only one creation request is sent. The value is the
+    /// time at which a failed creation was last logged.
     creation: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -91,13 +92,15 @@ impl CoordinatorService {
         CoordinatorService { runtime, creation: Arc::default() }
     }
 
-    /// Applies a metadata delta. Publish the delta to the replica manager first.
+    /// Applies a metadata delta to the group coordinator. The caller must publish the delta to the replica manager
+    /// first.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.runtime.publish(delta, image);
     }
 
-    /// Handles a group request. If this broker cannot be sure that it still leads the group's partition, it first asks
-    /// the followers to confirm its leadership. This prevents a response with stale offsets or members.
+    /// Handles a group request. If this broker is unsure that it still leads the group's `__consumer_offsets`
+    /// partition, it first asks the followers to confirm that. A deposed coordinator could otherwise respond with stale
+    /// offsets or members.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;

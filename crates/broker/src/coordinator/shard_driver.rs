@@ -46,8 +46,9 @@ struct Inner<M: Machine> {
     /// The newest write that is in the log but not yet known to be committed.
     uncommitted: Option<Uncommitted>,
     is_committing: bool,
-    /// Incremented whenever the shard is dropped, so that commits and call results from before a reload are ignored.
-    /// Write IDs cannot identify those, because a reloaded shard numbers its writes from 1 again.
+    /// Incremented whenever the shard is dropped, so that commits and call results from before a reload can be
+    /// recognized and ignored. The write ID is not enough for that, because a reloaded shard numbers its writes from 1
+    /// again.
     incarnation: u64,
 }
 
@@ -89,8 +90,8 @@ impl<M: Machine> ShardDriver<M> {
         Arc::new(ShardDriver { at, leader_epoch, runtime, inner: Mutex::new(inner) })
     }
 
-    /// Starts a [`Verification`] for a transactional offset commit. Call this before asking the transaction coordinator
-    /// whether this partition belongs to the transaction.
+    /// Starts a [`Verification`] for a transactional offset commit. Call this first, then ask the transaction
+    /// coordinator whether this partition belongs to the transaction, and pass the verification to `ask_verified`.
     pub fn begin_verification(&self, producer: ProducerId) -> Result<Verification, ErrorCode> {
         let mut inner = self.inner.lock();
         inner.check_active()?;
@@ -115,8 +116,8 @@ impl<M: Machine> ShardDriver<M> {
         verification: Option<&Verification>,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
-            // The replica is no longer the leader. The replica is checked because the coordinator's metadata may be
-            // stale.
+            // This broker no longer leads the partition in the shard's epoch. The replica learns that before the
+            // coordinator does, which is why the replica is asked.
             return Ok(Err(ErrorCode::NotCoordinator));
         }
         let mut inner = self.inner.lock();
@@ -226,8 +227,8 @@ impl<M: Machine> ShardDriver<M> {
         self.drop_shard(&mut self.inner.lock(), Phase::Retired, ErrorCode::NotCoordinator);
     }
 
-    /// Calls `look` with the shard's incarnation (its reload count) and its state. The state is `None` unless the shard
-    /// is active.
+    /// Calls `look` with the shard's incarnation, which changes on every reload, and with the shard's state. The state
+    /// is `None` unless the shard is active.
     pub fn inspect<T>(&self, look: impl FnOnce(u64, Option<&M::State>) -> T) -> T {
         let inner = self.inner.lock();
         match &inner.phase {
@@ -356,8 +357,8 @@ impl<M: Machine> ShardDriver<M> {
                 inner.respond(request, Err(error));
             }
         }
-        // The state machine no longer tracks the remaining requests. Reject them here, so that every request gets a
-        // response.
+        // Some requests may still be waiting, because the state machine produced no rejection for them. Reject them
+        // here, so that every request gets a response.
         for (_, waiting) in inner.waiting.drain() {
             let _ = waiting.send(Err(error));
         }
@@ -382,8 +383,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Takes the newest uncommitted write, so that the commit task can wait for it. On `None`, the commit task must
-    /// end. The next write then starts a new task.
+    /// Takes the newest uncommitted write, so that the task in `follow_commits` can wait for its commit. If there is
+    /// none, that task must end, because the next write starts a new one.
     pub fn next_uncommitted(&self) -> Option<Uncommitted> {
         let mut inner = self.inner.lock();
         let next = inner.uncommitted.take();

@@ -89,8 +89,8 @@ impl ShareStateService {
         let group = &asked.group_id;
         let each = stream::iter(asked.partitions).map(|(topic, partition)| async move {
             match this.start_at_first_offset(Key { topic, partition, group: group.clone() }).await {
-                // A fencing error counts as success: the partition leader or an administrator has already written the
-                // state.
+                // A fencing error means that the partition leader or an administrator has already written the state
+                // with a newer epoch. Nothing is left to initialize, so that counts as success.
                 Ok(()) | Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => Some((topic, partition)),
                 Err(error) => {
                     tracing::debug!(%group, %topic, partition, %error, "a share group's new partition is not initialized yet");
@@ -102,8 +102,9 @@ impl ShareStateService {
         NewSharePartitions { group_id: asked.group_id, partitions: done.into_iter().flatten().collect() }
     }
 
-    /// Stores a start offset of 0, unless the share-partition already has a start offset. Uses `Action::Write`, which
-    /// unlike `Action::Initialize` never moves a start offset back. The write may therefore be repeated or arrive late.
+    /// Stores a start offset of 0, unless the share-partition already has a start offset. The request may be repeated
+    /// or arrive late, after consumers have advanced the start offset. It therefore uses `Action::Write`, which never
+    /// moves a start offset back, instead of `Action::Initialize`.
     async fn start_at_first_offset(&self, key: Key) -> Result<(), ErrorCode> {
         let read = Request { key, action: Action::Read { leader_epoch: 0 } };
         let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;

@@ -119,7 +119,8 @@ impl SteppedGroups {
         self.service().begin_verification(request, producer)
     }
 
-    /// Submits a request, with a verification if the request writes in a transaction.
+    /// Submits a request to the group coordinator. A request that writes in a transaction also needs the `verification`
+    /// from `begin_verification`.
     pub fn ask(
         &mut self,
         request_context: &RequestContext,

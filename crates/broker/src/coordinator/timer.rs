@@ -43,13 +43,13 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
     loop {
         let Some(live) = runtime.upgrade() else { return };
         let timer = &live.timer;
-        // This task is awake, so it needs no notification when a tick below sets a deadline. Storing 0 suppresses those
-        // notifications, because no deadline is earlier than 0.
+        // Setting a deadline earlier than `wakes_at_ms` notifies this task. That is needless while the task is awake,
+        // so store 0: no deadline that the ticks below set can be earlier.
         timer.wakes_at_ms.store(0, Ordering::Release);
         let now = live.now().monotonic;
         let drivers = live.drivers();
         drivers.iter().for_each(|driver| driver.tick(now));
-        // Enable notifications again. The loop below collects the deadlines that were set during the ticks.
+        // Let new deadlines notify this task again. The loop below picks up those that were set during the ticks.
         timer.wakes_at_ms.store(u64::MAX, Ordering::Release);
         for driver in drivers {
             timer.lower_to(driver.next_deadline());

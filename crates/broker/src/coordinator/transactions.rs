@@ -114,9 +114,9 @@ impl TransactionService {
         response.unwrap_or_else(|error| request.rejection(error))
     }
 
-    /// Asks the producer's transaction coordinator, which may be on another broker, to verify or add partitions.
-    /// Retries for a few seconds while the coordinator is moving. Returns an error code for each partition, where NONE
-    /// means that the partition is part of the open transaction.
+    /// Asks the producer's transaction coordinator to add partitions to the open transaction, or to verify that they
+    /// are in it. The coordinator may be on another broker. Retries for a few seconds while the coordinator is moving.
+    /// Returns an error code per partition: NONE if the partition is in the transaction.
     pub async fn join(&self, asked: AddPartitions) -> Vec<(Partition, ErrorCode)> {
         let asked_at = Instant::now();
         loop {
@@ -168,7 +168,7 @@ impl TransactionService {
         for driver in self.runtime.drivers() {
             match self.runtime.ask(&driver, request_context, &request, Some(RESPONSE_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
-                // The partition has moved to another broker, which now lists the partition's transactions.
+                // This `__transaction_state` partition has moved to another broker, which now lists its transactions.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(error) => return Err(error),
                 Ok(_) => return Err(ErrorCode::UnknownServerError),
@@ -221,8 +221,8 @@ fn retry_timeout(image: &MetadataImage, partition: &Partition, error: ErrorCode)
     }
 }
 
-/// Whether the partition exists in the metadata. Only existing partitions may be added to a transaction. So if a
-/// partition of a transaction is missing later, it must have been deleted.
+/// Whether the partition exists in the metadata. A transaction can only add partitions that exist, so `false` for one
+/// of its partitions means that the partition was deleted.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }
@@ -231,7 +231,7 @@ fn rejected(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCod
     asked.partitions.iter().map(|partition| (partition.clone(), error)).collect()
 }
 
-/// Returns the function that allocates producer IDs and writes markers for the transaction coordinator.
+/// Returns the callback through which the transaction coordinator allocates producer IDs and writes markers.
 fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<CallSender<Transactions>> {
     Arc::new(move |coordinator_epoch: LeaderEpoch, call| match call {
         Call::ProducerId(transactional_id) => {

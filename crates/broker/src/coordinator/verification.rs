@@ -5,8 +5,8 @@ use std::sync::{Arc, Weak};
 use raftsman_types::ProducerId;
 
 /// Detects that a transaction has ended while its offset commit was being verified with the transaction coordinator
-/// (KIP-890). If the producer's transaction marker reaches the partition before the offsets do, the verification
-/// becomes void. The offset commit is then rejected, because it would cause a hanging transaction.
+/// (KIP-890). The verification becomes void if the transaction's marker reaches the partition before the offsets. The
+/// commit is then rejected, because no later marker would follow its offsets (a hanging transaction).
 #[derive(Debug, Clone)]
 pub struct Verification {
     is_void: Arc<AtomicBool>,
@@ -26,8 +26,8 @@ pub(super) struct Verifications {
 
 impl Verifications {
     pub fn begin(&mut self, producer: ProducerId) -> Verification {
-        // Remove the entries of dropped verifications only when the map is full, which keeps the amortized cost
-        // constant.
+        // Remove the entries of dropped verifications only when the map has reached its allocated capacity. This keeps
+        // the amortized cost of `begin` constant.
         if self.open.len() == self.open.capacity() {
             self.open.retain(|_, asked| asked.strong_count() > 0);
             self.open.reserve(self.open.len());

@@ -26,17 +26,18 @@ use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
-/// The initial interval between requests to the active controller. The interval grows with each request. Once this
-/// broker has learned the wall-clock time on which a majority of nodes agrees, `EXCHANGE_INTERVAL` applies.
+/// The first interval between calls of `exchange`. It is short so that a starting broker soon learns the wall-clock
+/// time on which a majority of nodes agrees. The interval grows with each call, and is `EXCHANGE_INTERVAL` once that
+/// time is known.
 const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The delay between a metadata change and storing the new `MetadataPosition` in the log directories. The delay keeps
-/// that disk write from slowing down a leader failover.
+/// The delay between a metadata change and writing the new `MetadataPosition` (which identifies the state of the
+/// metadata) to the log directories. Without the delay, that write would slow down a leader failover.
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
-/// A broker's safeguards against unsafe deletion. They track whether deletion is suspended, and detect a second writer
-/// in the object storage.
+/// A broker's safeguards against unsafe deletion. They track whether deletion is suspended, and detect a second writer,
+/// such as a copy of this cluster, in the same object storage.
 #[derive(Default)]
 pub struct Deletion {
     pub status: Arc<DeletionStatus>,
@@ -44,8 +45,8 @@ pub struct Deletion {
 }
 
 impl Deletion {
-    /// Loads the deletion status from the log directories, and wraps the object storage in `config` with the check for
-    /// a second writer.
+    /// Loads the deletion status from the log directories. Also wraps the object storage in `config`, so that no
+    /// objects are deleted while a second writer, such as a copy of this cluster, uses the same storage.
     pub(crate) fn open(config: &mut BrokerConfig, broker: &Arc<BrokerStatus>, metadata: &MetadataCache) -> Deletion {
         let status = Arc::new(DeletionStatus::load(config.node_id, &config.log_dirs));
         let guard = |remote| Arc::new(GuardedBucket::new(config, remote, &status, broker, metadata));
@@ -57,11 +58,13 @@ impl Deletion {
     }
 }
 
-/// Runs until the broker shuts down: exchanges deletion suspensions with the active controller, stores them on disk,
-/// and checks object storage for a second writer.
+/// Runs until the broker shuts down. Exchanges deletion suspensions (reasons to stop deleting data) with the active
+/// controller, and stores them on disk. Also checks whether a second writer, such as a copy of this cluster, uses the
+/// same object storage.
 pub(crate) async fn run(state: Arc<BrokerState>) {
-    // Wait until the metadata contains this broker's registration. By then the broker has compared its logs with the
-    // metadata, which it must do before it reports its deletion status.
+    // At startup, the broker compares its logs with the metadata, and suspends deletion if the logs are newer. The
+    // status must not be reported before that. The comparison has finished by the time the published metadata has this
+    // broker's registration.
     if state.metadata.subscribe().wait_for(|image| state.broker_status.is_registered_in(image)).await.is_err() {
         return;
     }
@@ -168,7 +171,8 @@ pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, St
         None => Vec::new(),
     };
     deletion.status.confirm_all(markers);
-    // Continue even if the confirmation cannot be stored. On a full disk, retention must resume to free space.
+    // The operator has confirmed that deletion may resume. Resume it even if the confirmation cannot be written to
+    // disk: the disk may be full, and then only retention can free space.
     if let Err(error) = store_off_thread(state).await {
         tracing::warn!("cannot store the confirmation yet: {error}");
     }

@@ -94,8 +94,8 @@ impl DeletionStatus {
     }
 
     /// Records the metadata position of `image`. Call this before publishing the image to the replicas. The first call
-    /// also suspends deletion if the logs are newer than the metadata. It detects that from the position that the
-    /// previous run stored, or by calling `find_newer_log`.
+    /// also suspends deletion if this broker's logs are newer than the metadata, which means that metadata was lost.
+    /// The evidence is the position that the previous run stored, or the result of `find_newer_log`.
     pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
         let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
         let is_first = self.state.read().applied.is_none();
@@ -135,8 +135,8 @@ impl DeletionStatus {
         let own = WallTime::from(SystemTime::now());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
         self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
-        // A newly elected controller reports neither a majority time nor skews until other nodes have sent their
-        // clocks. Keep the previous clock comparison until then.
+        // Until other nodes have sent it their clock readings, a newly elected controller reports neither a majority
+        // time nor any clock skews. Keep the previous controller's result until then.
         if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
             let mut state = self.state.write();
             state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now())).or(state.majority);
@@ -149,7 +149,8 @@ impl DeletionStatus {
         self.state.read().majority.is_some()
     }
 
-    /// Suspends deletion because object storage has a second writer, unless it is already suspended for that cause.
+    /// Suspends deletion because another cluster with the same ID also writes to the object storage (a second writer).
+    /// Does nothing if deletion is already suspended for that cause.
     pub(super) fn suspend_for_second_writer(&self, id: u64, message: &str) {
         self.change_suspensions(|suspensions| {
             if !suspensions.has(SuspensionCause::SecondWriter) {
@@ -234,7 +235,8 @@ const REMEDY_OF_SECOND_WRITER: &str =
 /// returns a message that describes the lost metadata.
 fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
     // Below feature level 4, the image does not record controller activations, so `ancestry_of` can miss lost metadata.
-    // Therefore also check that the new broker epoch, which is a metadata version, is higher than `seen.version`.
+    // As a second check, use the broker's new epoch, which is the metadata version of its registration after this
+    // restart. Unless metadata was lost, that epoch is higher than any version seen before the restart.
     let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
     if image.ancestry_of(seen) == Ancestry::Contained && begins_later {
         return None;

@@ -45,8 +45,8 @@ pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) ->
     let mut raised = Suspensions::default();
     raised.raise(rand::random(), SuspensionCause::NewerLogs, reason);
     log_dirs.iter().filter(|directory| directory.is_dir()).try_for_each(|directory| {
-        // A corrupt file can be overwritten. Its only effect at startup would be to suspend deletion with the cause
-        // `NewerLogs`, and this function stores such a suspension anyway.
+        // If the existing position file is corrupt, overwrite it. Nothing is lost: at startup a corrupt file would only
+        // suspend deletion with the cause `NewerLogs`, and the new file has such a suspension too.
         let stored = read(directory).ok().flatten().filter(|stored| stored.cluster_id == cluster_id);
         let mut stored = stored.unwrap_or(StoredPosition { cluster_id: cluster_id.to_owned(), ..Default::default() });
         stored.suspensions.extend(suspensions_to_pb(&raised));

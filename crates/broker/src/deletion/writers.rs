@@ -53,8 +53,8 @@ struct Checks {
     last: Option<(Instant, Result<Checked, BucketError>)>,
     /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
-    /// The broker processes whose markers show newer metadata than this broker has, each with the time at which this
-    /// was first seen.
+    /// The broker processes whose writer markers show newer metadata than this broker has. The value is when this
+    /// broker first noticed that.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
@@ -62,12 +62,12 @@ struct Checks {
 struct Checked {
     /// Whether every writer marker in object storage is known to come from this cluster.
     is_sole_writer: bool,
-    /// The result of storing this broker's marker, or `Ok` if no write was needed. A failure does not block deletions:
-    /// object storage that is full rejects the marker, and only deletions can free space.
+    /// The result of storing this broker's writer marker, or `Ok` if no write was needed. A failure must not block
+    /// deletions. Otherwise full object storage, which rejects the marker, could never be freed.
     marked: Result<(), BucketError>,
 }
 
-/// The writer markers of one listing, grouped by how they must be handled.
+/// The writer markers found by one listing of object storage, grouped by how they must be handled.
 #[derive(Default)]
 struct Sorted {
     own: Vec<WriterMarker>,
@@ -110,9 +110,9 @@ impl GuardedBucket {
         }
     }
 
-    /// Returns the IDs of all writer markers, so that an operator who resumes deletion can confirm those markers. If
-    /// the listing fails, returns no IDs. No marker is then confirmed, so another cluster's marker will suspend
-    /// deletion again.
+    /// Returns the IDs of all writer markers in object storage. When an operator resumes deletion, these markers are
+    /// confirmed, so that they no longer count as evidence of a second writer. If the listing fails, returns no IDs,
+    /// and another cluster's marker will then suspend deletion again.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
         let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
@@ -225,8 +225,8 @@ impl GuardedBucket {
             match marker.origin(image) {
                 WriterOrigin::Registered if has_own_id => sorted.own.push(marker),
                 WriterOrigin::Registered => {}
-                // An operator has confirmed this marker, so delete it. If its writer is still running, that writer
-                // stores a new marker and is detected again.
+                // An operator has resumed deletion despite this marker, so delete the marker. If its writer is still
+                // running, that writer stores a new marker and is detected again.
                 _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
                 WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),

@@ -47,7 +47,7 @@ pub(crate) struct Batches<I: BatchItem> {
 
 struct Queue<I: BatchItem> {
     waiting: Vec<(I, oneshot::Sender<I::Output>)>,
-    /// Whether the next request must wait for a request in flight. A request stops delaying the next one after
+    /// Whether a request to this broker is in flight and holds back the next request. A request does so for at most
     /// [`SLOW_REQUEST_THRESHOLD`].
     is_asking: bool,
     slow: usize,

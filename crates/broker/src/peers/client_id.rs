@@ -20,8 +20,8 @@ pub(crate) fn is_of_broker(image: &MetadataImage, client_id: &str) -> bool {
     split(client_id).is_some_and(|(id, _)| of_broker(image, id) == client_id)
 }
 
-/// Strips the incarnation ID from a broker's client ID, so that logs and metrics do not reveal it. An incarnation ID
-/// that is not in the metadata is stripped too, because its broker may have just registered.
+/// Strips the incarnation ID from a broker's client ID, so that logs and metrics do not reveal it. The ID is stripped
+/// even if this node's metadata does not have it, because it may belong to a broker that has just registered.
 pub(crate) fn without_incarnation(client_id: &str) -> &str {
     let incarnation = split(client_id).map(|(_, rest)| rest).filter(|rest| rest.parse::<Uuid>().is_ok());
     incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)

@@ -25,7 +25,8 @@ pub(crate) struct Marker {
     /// The producer ID and epoch to write into the marker.
     pub producer: TransactionalProducer,
     pub end: TransactionEnd,
-    /// The leader epoch of the coordinator's partition, which fences markers from earlier coordinators.
+    /// The leader epoch of the coordinator's `__transaction_state` partition. It fences markers from earlier
+    /// coordinators.
     pub coordinator_epoch: i32,
     /// Whether the marker's producer epoch is higher than that of the transaction's records (`transaction.version` 2).
     pub bumps_epoch: bool,

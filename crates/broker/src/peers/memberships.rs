@@ -18,7 +18,8 @@ const VERSION: i16 = 5;
 /// The request timeout, which exceeds the coordinator's own response timeout.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Verifies that partitions belong to a producer's transaction, or adds them to it.
+/// A request to a transaction coordinator to add partitions to a producer's transaction, or to verify that they are in
+/// it.
 impl BatchItem for AddPartitions {
     type Output = Vec<(Partition, ErrorCode)>;
 

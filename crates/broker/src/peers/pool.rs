@@ -32,7 +32,8 @@ impl Peers {
         Peers { own_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
     }
 
-    /// Updates the metadata image. Call this before publishing the image to the users of this pool.
+    /// Updates the metadata image in which the pool looks up brokers. Call this before publishing the image to the
+    /// pool's users, so that the pool knows every broker that they know.
     pub fn publish(&self, image: &Arc<MetadataImage>) {
         self.image.send_replace(Arc::clone(image));
     }

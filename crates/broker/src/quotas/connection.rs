@@ -12,8 +12,9 @@ pub(crate) struct ConnectionQuotas {
     node: Arc<ClientQuotas>,
     /// Whether the connection is on the inter-broker listener.
     may_be_broker: bool,
-    /// Whether a request on this connection has already used a client ID with [`BROKER_CLIENT_PREFIX`]. Only the first
-    /// such request is checked against `connection_creation_rate`.
+    /// Whether a request on this connection has already claimed to come from a broker, by using a client ID with
+    /// [`BROKER_CLIENT_PREFIX`]. Such an ID bypasses `connection_creation_rate`, so the rate is enforced here if the
+    /// claim is false. That check is made only for the connection's first claim.
     has_claimed: bool,
     last: Option<(u64, Caller, CallerQuotas)>,
 }

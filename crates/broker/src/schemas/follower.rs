@@ -15,11 +15,12 @@ use tokio::time::{Instant, timeout};
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// Once the follower task has caught up, it waits this long before it long-polls the leader of `_schemas`. Each call of
-/// [`SchemaService::fresh`] cancels the poll, so without the delay every call in a burst would start and cancel a poll.
+/// How long a broker that has caught up with `_schemas` waits before it starts a long poll for new records. Each call
+/// of [`SchemaService::fresh`] cancels a running poll. Without this delay, a burst of calls would start and cancel one
+/// poll per call.
 const QUIET: Duration = Duration::from_millis(20);
-/// The registry is reloaded if the leader of `_schemas` has not responded for this long, because compaction may have
-/// removed tombstones that this broker has not seen.
+/// If the leader of `_schemas` has not responded for this long, this broker rebuilds the registry from the start of the
+/// topic. In the meantime, compaction may have removed tombstones that this broker has not read.
 const RELOAD_AFTER: Duration = Duration::from_secs(600);
 /// How long to wait for the controllers to confirm that `_schemas` does not exist.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
@@ -29,9 +30,9 @@ const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
 pub(super) struct Progress {
     /// The registry as of the last time that the follower task reached the log end of `_schemas`.
     pub registry: Option<Arc<Registry>>,
-    /// The sequence number of the latest completed refresh request (see [`SchemaService::fresh`]). A request is
-    /// complete once the follower task has read all records that existed when the request was made. It is also complete
-    /// if `_schemas` turns out to be unusable.
+    /// The sequence number of the latest completed refresh. A reader requests a refresh (see [`SchemaService::fresh`])
+    /// to get an up-to-date registry. The refresh completes when this broker has read all records that were in
+    /// `_schemas` at the time of the request, or has found `_schemas` unusable.
     pub completed_refresh: u64,
     pub failure: Option<Unavailable>,
 }
@@ -139,8 +140,8 @@ impl Follower {
             tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
             self.replayed = Replayed { topic: self.replayed.topic, ..Replayed::default() };
         } else if !reply.batches.is_empty() {
-            // Move the registry to the blocking task. Replaying into a clone would copy most of its indexes on each
-            // read.
+            // Move the registry to the blocking task and back, instead of cloning it. Applying records to a clone would
+            // copy most of the registry's indexes after every read of `_schemas`.
             let mut replayed = std::mem::take(&mut self.replayed);
             let replaying = tokio::task::spawn_blocking(move || (replayed.replay(reply.batches), replayed));
             let (result, replayed) = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
@@ -151,8 +152,9 @@ impl Follower {
     }
 }
 
-/// Waits for the controllers' latest metadata, because another broker may have just created `_schemas`. Falls back to
-/// the local metadata if no controller responds.
+/// Waits until this broker has the controllers' latest metadata, which shows whether another broker has just created
+/// `_schemas`. Gives up if the controllers do not respond, or their metadata does not arrive, within `CONTROLLER_WAIT`.
+/// Then the caller uses the local metadata.
 async fn await_current_metadata(service: &SchemaService) {
     if let Ok(Ok(quorum)) = timeout(CONTROLLER_WAIT, service.0.controller.describe_quorum()).await {
         service.0.metadata.wait_for_version(quorum.metadata_version, CONTROLLER_WAIT).await;

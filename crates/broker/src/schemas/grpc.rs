@@ -59,8 +59,8 @@ impl SchemaService {
         request: &RestRequest,
     ) -> Result<Response, ChangeError> {
         if leader == self.0.config.node_id {
-            // Run the change in its own task. A panic in an append must end the process, but the HTTP handler that
-            // calls this method catches panics.
+            // Run the change in its own task, so that a panic during the append stops the process. In the caller's
+            // task, the HTTP handler would catch the panic.
             let service = self.clone();
             let caller = caller.clone();
             let request = request.clone();

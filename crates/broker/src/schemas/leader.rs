@@ -96,8 +96,8 @@ impl SchemaService {
         let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| rejected(&error))?;
         let Location { at, leader_epoch, .. } =
             location.ok_or_else(|| rejected(&AppendError::UnknownTopicOrPartition))?;
-        // Require the replica and the metadata cache to have the same leader epoch. The replica learns of a new epoch
-        // first. Until the cache follows, `self.fresh()` would read from the previous leader.
+        // After a leader change, the local replica learns the new epoch before the metadata cache does. Require both to
+        // have the same epoch, or `self.fresh()`, which uses the cache, would read from the previous leader.
         let log = replicas
             .partition_state(at)
             .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));

@@ -27,8 +27,8 @@ pub(super) struct Permissions<'a> {
 }
 
 impl Permissions<'_> {
-    /// Whether the caller has the permission `right` on `subject`. A `subject` of `None` means the whole registry or a
-    /// schema context. Anyone may read the settings of those two.
+    /// Whether the caller has the permission `right` on `subject`. `None` stands for the whole registry or a schema
+    /// context, which anyone may read, but which only callers with AlterConfigs on the cluster may change.
     pub fn allow(&self, right: Right, subject: Option<&str>) -> bool {
         let (operation, resource) = match (subject.map(|subject| needed(right, subject)), right) {
             (Some((operation, topic)), _) => (operation, Resource::Topic(topic)),

@@ -65,8 +65,9 @@ impl SchemaService {
                 match self.fresh_unless_failing().await {
                     Ok(fresh) => copy = fresh,
                     Err(failure) if copy.has_contexts() => return Err(failure.into()),
-                    // Use the possibly stale copy. With a single schema context, schema IDs are unambiguous, so
-                    // consumers can keep working while `_schemas` has no leader.
+                    // Catching up with `_schemas` has failed, so use this broker's possibly stale copy of the registry.
+                    // The copy has only one schema context, so a schema ID is unambiguous. Consumers can therefore keep
+                    // working while `_schemas` has no leader.
                     Err(_) => {}
                 }
             }
@@ -143,7 +144,8 @@ impl SchemaService {
                 Err(failure) => ChangeError::NotWritten(failure.to_string()),
             };
             may_be_written |= matches!(failure, ChangeError::Unknown(_));
-            // A DELETE that may have been written is unsafe to retry. Any other change is idempotent.
+            // Give up at the deadline, or if a DELETE may already have been written. DELETE is the only change that is
+            // not idempotent, so it is unsafe to retry.
             if (may_be_written && rest.method == "DELETE") || Instant::now() >= deadline {
                 let (ChangeError::NotWritten(why) | ChangeError::Unknown(why)) = failure;
                 return Err(match may_be_written {
@@ -167,7 +169,8 @@ impl SchemaService {
         self.compute(threads, rest.body.len() > LARGE_BODY_BYTES, move || parse(&rest)).await?
     }
 
-    /// Runs [`decide`](Self::decide) on a blocking thread, with a permit from `threads`.
+    /// Runs [`decide`](Self::decide) on a thread that may block. First waits for a permit from `threads`, which limits
+    /// how many requests are evaluated concurrently.
     pub(super) async fn decide_on(
         &self,
         threads: &Arc<Semaphore>,

@@ -9,9 +9,9 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
-/// The feature (name, minimum and maximum level) that a broker registers if it serves the schema registry. It tells all
-/// brokers to protect `_schemas` from clients. This works with older controllers too, because every release stores
-/// features that it does not know. The only level is 0, so the feature cannot be finalized.
+/// The feature (name, minimum and maximum level) that a broker lists in its registration if it serves the schema
+/// registry. Brokers that see it in the metadata protect `_schemas` from clients. A feature is used as the flag because
+/// even older controllers store features that they do not know. Its only level is 0, so it cannot be finalized.
 pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
 
 /// The partition of `_schemas`, and its leader.
@@ -39,8 +39,9 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// If `name` is the built-in schema registry's topic, returns a broker that serves the registry. Clients may then
-/// neither write to the topic nor delete it. The broker may be a stopped one, because it may restart.
+/// Checks whether the topic `name` is protected because the built-in schema registry stores its data there. If so,
+/// returns a broker that serves the registry, and clients may neither write to the topic nor delete it. A stopped
+/// broker counts too, because it may restart.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;

@@ -24,7 +24,7 @@ mod tests;
 /// The maximum number of schemas that a connection caches. A schema counts once for each topic that uses it.
 const MAX_KNOWN: usize = 4096;
 const MAX_SELECTOR_BYTES: usize = 16;
-/// Limits the size of a JSON value, because validation time grows with the size.
+/// Payload validation rejects a JSON key or value that is larger than this. The limit bounds the validation time.
 const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const MAX_TIME: Duration = Duration::from_secs(5);
@@ -38,9 +38,9 @@ type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,
-    /// The accepted schema uses, each with a selector. A selector is the payload prefix that determines the record
-    /// name, and with it the subject: Protobuf message indexes or an Avro union branch. The selector is empty if the
-    /// subject does not depend on the payload.
+    /// The accepted schema uses, each with a selector. If the subject depends on the record name, the selector is the
+    /// payload prefix that determines that name: the Protobuf message indexes or the Avro union branch. Otherwise the
+    /// selector is empty.
     uses: BTreeSet<(Use, Vec<u8>)>,
 }
 
@@ -263,8 +263,9 @@ impl<'a> FullCheck<'a> {
         checked.map_err(|error| Fault::Payload(framed.id, error))
     }
 
-    /// Checks that the schema is registered under the required subject. Returns the selector to cache, which is the
-    /// payload prefix that determines the subject. Returns `None` if that prefix exceeds [`MAX_SELECTOR_BYTES`].
+    /// Checks that the schema is registered under the required subject. On success, returns the selector for the cache:
+    /// the payload prefix that determines the subject. `Ok(None)` means that the check passed, but that the prefix is
+    /// longer than [`MAX_SELECTOR_BYTES`] and cannot be cached.
     fn check_subject(
         &mut self,
         part: Part,

@@ -256,8 +256,8 @@ impl Driver {
         for (offset, original) in originals {
             let mut letter = compose(offset, original.as_ref().filter(|_| to.copies_records));
             if size_of(&letter) > to.max_message_bytes {
-                // The letter is too large, so leave out the original key, value and headers. The `__dlq.errors.*`
-                // headers still give the record's topic, partition and offset.
+                // The dead-letter record is too large, so leave out the original key, value and headers. The
+                // `__dlq.errors.*` headers still give the original record's topic, partition and offset.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
@@ -269,9 +269,9 @@ impl Driver {
         Ok((to, batch, last))
     }
 
-    /// Reads the source records of `letters`. Returns the records and the last offset that the read covers. The offset
-    /// range of `letters` may include transaction markers and offsets removed by compaction, because members acquire
-    /// whole ranges. The result omits such offsets.
+    /// Reads the original records that `letters` refers to. Returns the records and the last offset that the read
+    /// covers. Share consumers acquire whole offset ranges, so `letters` may include transaction markers and offsets
+    /// removed by compaction. The result omits such offsets.
     async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Original>, Offset), DeadLetterError> {
         let unreadable = |last: Offset| Ok(((letters.first..=last).map(|offset| (offset, None)).collect(), last));
         let count = usize::try_from(letters.last - letters.first + 1).unwrap_or(usize::MAX);

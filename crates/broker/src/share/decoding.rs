@@ -45,8 +45,8 @@ pub(super) async fn run<T: Send + 'static>(
 }
 
 /// Lists the offsets, timestamps and key hashes of the records in `batches`, starting at offset `from`. Decodes at most
-/// `max_records` records. Transaction markers and aborted batches are omitted, so they are never delayed and never
-/// block a key.
+/// `max_records` records. Transaction markers and aborted batches are omitted, so that delivery delays and per-key
+/// ordering never apply to them.
 ///
 /// # Errors
 /// The record at `from` cannot be decoded. A corrupt record at a later offset is no error, but ends the list.
@@ -113,9 +113,9 @@ pub(super) fn is_mostly_skipped(batch: &RecordBatch, acquired: &[Acquired]) -> b
     2 * count_acquired(acquired, batch.base_offset(), batch.last_offset()) < i64::from(batch.header().record_count)
 }
 
-/// Rewrites a batch to contain only its acquired records, if those are less than half of the batch. Without this, a
-/// batch of 500 records with one key would be sent 500 times under per-key ordering, which delivers one record of a key
-/// at a time. A corrupt batch is returned unchanged, so that the client reports the corruption.
+/// Rewrites a batch to contain only its acquired records, if those are less than half of the batch. Per-key ordering
+/// delivers one record of a key at a time, so a batch of 500 records with one key would otherwise be sent in full 500
+/// times. A corrupt batch is returned unchanged, so that the client reports the corruption.
 pub fn only_acquired(batch: &RecordBatch, acquired: &[Acquired]) -> Bytes {
     let rewritten = is_mostly_skipped(batch, acquired).then(|| rewrite(batch, acquired).ok()).flatten();
     rewritten.filter(|bytes| bytes.len() < batch.size_in_bytes()).unwrap_or_else(|| batch.bytes().clone())

@@ -22,14 +22,14 @@ use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a share fetch waits for the share coordinator to return the partition's state.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long [`Driver::load`] waits for records to be committed if their producers already have an acknowledgement. It
-/// then looks up the latest offset.
+/// How long [`Driver::load`] waits, before it looks up the latest offset, for the high watermark to pass the records
+/// that were already acknowledged to producers.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// The resources that the [`Driver`]s of all share-partitions on this broker use together.
+/// The resources that are shared by the [`Driver`]s of all share-partitions on this broker.
 pub(super) struct Shared {
     pub replicas: ReplicaManager,
     pub states: ShareStateService,
@@ -39,7 +39,8 @@ pub(super) struct Shared {
     pub tokio: Handle,
     /// How much of the budget for waiting records is in use on this broker, summed over all [`WaitingBudget`]s.
     pub waiting_total: Arc<AtomicI64>,
-    /// Counts the records that were deleted from the log while a backoff, a delay or per-key ordering held them back.
+    /// Counts the records that were deleted from the log while their delivery was still held back by a backoff, a delay
+    /// or per-key ordering.
     pub removed: Counter,
 }
 
@@ -136,8 +137,8 @@ impl Driver {
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
         });
-        // Apply a no-op change, so that `react` starts writing any dead letters that the previous leader left
-        // unwritten.
+        // The previous leader may have left records that still have to be written to the dead-letter topic. `react`
+        // starts that write and runs after every change, so apply an empty change.
         driver.change(|_, _| ());
         Ok(driver)
     }
@@ -157,8 +158,8 @@ impl Driver {
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
-        // Advance the time before capturing `readiness`, so that a record that has become due does not count as a
-        // change and wake members. Each member has its own timer for delivery delays.
+        // Advance the time before capturing `readiness`. Otherwise a record whose delivery delay has just passed would
+        // look like an effect of the change, and wake the members. They have their own timers for that.
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }
@@ -191,8 +192,9 @@ impl Driver {
         }
     }
 
-    /// Registers a member for one wake-up, when records are released or the partition drops below its record lock
-    /// limit. Returns `limits`, with the limit on waiting records capped by this partition's [`WaitingBudget`].
+    /// Registers `news` to wake a member once, when records are released or the partition drops below its record lock
+    /// limit. Returns `limits`, but with the limit on waiting records lowered to what this partition's
+    /// [`WaitingBudget`] allows.
     pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) -> Limits {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
@@ -229,7 +231,8 @@ impl Driver {
         }
     }
 
-    /// Whether the share coordinator has rejected a change, so that the state must be reloaded.
+    /// Whether the share coordinator has rejected a state change. If so, the share-partition's state must be reloaded
+    /// from the coordinator.
     pub fn is_lost(&self) -> bool {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
@@ -295,15 +298,16 @@ impl Driver {
             || machine.dead_letters().is_some()
     }
 
-    /// Ends this driver, unless members hold records or changes are not stored yet. Pending dead letters are left to
-    /// the next driver. Returns whether the driver has ended.
+    /// Ends this driver, unless members still hold acquired records or state changes are not stored yet. Records that
+    /// await the dead-letter topic are left to the share-partition's next driver. Returns whether the driver has ended.
     pub fn end_if_idle(&self) -> bool {
         let mut inner = self.inner.lock();
         inner.has_ended |= !inner.kept.is_writing() && !inner.kept.machine().is_held();
         inner.has_ended
     }
 
-    /// Returns the next dead letters to write, and the sequence number of the state change that must be stored first.
+    /// Returns the next records to write to the dead-letter topic. Also returns the sequence number of the state change
+    /// that the share coordinator must store before they are written.
     pub(super) fn next_dead_letters(&self) -> Option<(DeadLetters, u64)> {
         let mut inner = self.inner.lock();
         let letters = inner.kept.machine().dead_letters().filter(|_| !inner.has_ended);

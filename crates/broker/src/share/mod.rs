@@ -207,9 +207,10 @@ impl ShareService {
         own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
-    /// Drops a group's idle drivers if the group has no sessions. An administrator may reset the offsets of such a
-    /// group, so the next fetch must reload the state. A driver that holds records back for later delivery is ended but
-    /// stays in its [`Slot`], so that the next driver can copy its backoff deadlines.
+    /// Unloads a group's idle share partitions (drivers) if the group has no share sessions. An administrator may reset
+    /// the offsets of such a group, so the next fetch must reload the state. A driver that holds records back for later
+    /// delivery (`has_waits`) is ended but stays in its [`Slot`], so that the next driver can copy its backoff
+    /// deadlines.
     fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;

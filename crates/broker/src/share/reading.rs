@@ -171,9 +171,9 @@ impl Reading {
 }
 
 impl Driver {
-    /// Acquires the next available records for a member, if any. Also returns the delay after which the member must
-    /// fetch this partition again, or `None` to wait for a wake-up. `news` is woken when a state change makes records
-    /// available.
+    /// Acquires the next available records for a member, if any. Also returns how long the caller may wait before it
+    /// calls this method again, or `None` if it can wait for a wake-up. `news` is woken when a change of the share
+    /// partition's state makes records available.
     pub async fn fetch(
         self: &Arc<Self>,
         fetch: &PartitionFetch<'_>,
@@ -183,7 +183,8 @@ impl Driver {
         let turn = self.fetching.lock().await;
         let limits = self.watch(fetch.request.member, news, fetch.settings.limits);
         for _ in 0..MAX_READ_ATTEMPTS {
-            // Keep a `read_ahead` error for later, so that the records before the failing offset are delivered first.
+            // If `read_ahead` fails, return its error only once there is nothing left to acquire. The records before
+            // the failing offset are delivered first.
             let ahead = match fetch.rules.needs_inspection() {
                 true => Box::pin(self.read_ahead(fetch, &limits, memory)).await,
                 false => Ok(None),
@@ -225,8 +226,9 @@ impl Driver {
         Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
     }
 
-    /// Reads ahead, and passes the keys and timestamps of the next records to the state machine. Returns the `Reading`
-    /// with its batches removed, or `None` if the limits allow no further read-ahead.
+    /// Reads upcoming records without acquiring them, and passes their keys and timestamps to the share partition,
+    /// which needs them for delays and per-key ordering. Returns the `Reading` without its batches, or `None` if the
+    /// limits allow no further read-ahead.
     async fn read_ahead(
         self: &Arc<Self>,
         &PartitionFetch { settings, rules, quotas, response_bytes, .. }: &PartitionFetch<'_>,

@@ -101,8 +101,8 @@ impl SessionPartitions {
         }
     }
 
-    /// Subscribes to new records in a partition that is about to be read. Also returns a waker with which the
-    /// partition's driver can queue the partition for another read.
+    /// Subscribes to new records in a partition that is about to be read. Also returns a waker that queues the
+    /// partition for another read, for example when another member releases records.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<DataWaker> {
         let number = *self.numbers.get(&at)?;
         self.waiter.watch(replicas, at, number);

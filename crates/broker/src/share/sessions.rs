@@ -38,7 +38,8 @@ struct Session<P> {
     /// The session epoch that the member's next request must have.
     epoch: i32,
     partitions: P,
-    /// The group's limits as of the member's last request, needed to release its records when the session ends.
+    /// The group's limits as of the member's last request. They are needed to release the member's acquired records
+    /// when the session ends.
     limits: Limits,
 }
 

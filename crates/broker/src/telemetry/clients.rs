@@ -24,7 +24,7 @@ const MAX_POINTS: usize = 1_000;
 /// A client's report expires after this many push intervals.
 const MAX_MISSED: u32 = 3;
 
-/// The attributes of a client that subscriptions match on.
+/// A client that reports metrics. Its attributes determine which metrics subscriptions apply to it.
 #[derive(Debug, Clone)]
 pub struct ReportingClient {
     pub instance_id: Uuid,

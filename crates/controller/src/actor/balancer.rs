@@ -16,7 +16,7 @@ const IDLE_PLAN_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) struct Balancer {
     next: Option<MonotonicTime>,
     is_planning: bool,
-    /// The number of running and proposed moves when the last plan finished.
+    /// The number of replica moves when planning last finished: those already running plus those newly proposed.
     planned_moves: usize,
 }
 
@@ -45,7 +45,8 @@ impl Balancer {
             return BalancerStep::Wait;
         }
         self.next = Some(now + STEP_INTERVAL);
-        // Planning is expensive, so wait until enough running moves have finished that several new ones can start.
+        // Planning is expensive, so wait until about half of the moves have finished. The next plan can then start
+        // several.
         if moves_under_way(image) > self.planned_moves.max(MAX_MOVES_PER_BROKER) / 2 {
             return BalancerStep::Wait;
         }
@@ -53,8 +54,8 @@ impl Balancer {
         BalancerStep::Plan
     }
 
-    /// Schedules the next step after a plan has finished. Returns whether there are moves to start, or earlier moves to
-    /// check for completion.
+    /// Schedules the balancer's next step after planning has finished. Returns whether there are new moves to start, or
+    /// earlier moves to check for completion.
     pub fn on_plan_finished(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
         self.is_planning = false;
         self.planned_moves = moves_under_way(image) + moves.len();

@@ -11,8 +11,8 @@ use super::{Actor, Effect, FinishedDecision, InFlight, PendingDecision, Phase, P
 use crate::decide::{self, BrokerReference, Outcome, Reply, Request};
 
 impl<R: Rng> Actor<R> {
-    /// Proposes the next entry to Raft. If this controller is waiting to become active, that is its `Activate` record,
-    /// once due. If it is active, that is the next decided entry, unless an entry is already in flight.
+    /// Proposes the next entry to Raft. A leader that is not active yet proposes its `Activate` record, after any retry
+    /// delay. An active controller proposes the next decided entry, unless one is already in flight.
     pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if let Phase::Waiting(at) = self.phase
             && now >= at

@@ -1,4 +1,4 @@
-//! Events that arrive while a decision is running.
+//! Tests how the controller's actor handles events that arrive while another thread is deciding a request.
 
 use super::tests::{Bench, create, register};
 use super::*;

@@ -12,7 +12,8 @@ use super::{Actor, Effect, Incident, Severity};
 use crate::decide::{BrokerReference, awaits_demoted_broker};
 use crate::heartbeat::{Degradation, DegradationEffect, Heartbeat};
 
-/// How long a controlled shutdown waits for a demoted broker to rejoin the ISRs.
+/// How long a broker's controlled shutdown waits for a demoted (slow) broker to rejoin the ISRs. The shutdown waits
+/// only if an ISR would become too small without the broker that is stopping.
 const REJOIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]

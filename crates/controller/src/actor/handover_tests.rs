@@ -127,7 +127,7 @@ fn leaderships_return_as_fast_as_the_brokers_take_them() {
     let (mut led, mut slow) = (vec![led_by(&bench, 2)], bench.beat(1));
     for round in 0..140 {
         bench.now += 100;
-        // Broker 1 needs five rounds to apply a step.
+        // Broker 1 applies metadata slowly: its heartbeat reports a newer metadata version only every fifth round.
         if round % 5 == 0 {
             slow = bench.beat(1);
         }
@@ -180,7 +180,8 @@ fn a_change_that_cannot_be_replayed_is_rejected_and_logged_once() {
     bench.commit_all();
     assert!(bench.log.topic_by_name("other").is_some());
 
-    // Fencing broker 2 fails while the corrupt partition exists, and succeeds once its topic is deleted.
+    // Let broker 2's session expire: only broker 1 sends heartbeats. The controller cannot fence broker 2 while the
+    // corrupt partition exists, but fences it once that topic is deleted.
     let pass_a_session = |bench: &mut Bench| {
         for _ in 0..12 {
             bench.now += 100;

@@ -61,7 +61,8 @@ impl Incidents {
         outcome: &Outcome,
     ) -> Option<Incident> {
         let key = match request {
-            // Leaders log their own changes of the ISR, and the balancer has its own statistics.
+            // These requests are not logged here. Partition leaders log their own ISR changes, and the balancer keeps
+            // statistics of its moves.
             Request::AlterPartition(_) | Request::Balance(_) | Request::AllocateProducerIds(_) => return None,
             Request::AlterRemoteLogs(_) => return None,
             Request::RebalanceLeaders => Some(None),

@@ -19,7 +19,7 @@ struct Simulation {
     bench: Bench,
     /// The leases of the surviving brokers.
     contacts: BTreeMap<i32, ControllerContact>,
-    /// The brokers and send times of heartbeats that the controller has not handled.
+    /// The heartbeats that the controller has not handled yet, as (broker id, send time).
     heartbeats: Vec<(i32, MonotonicTime)>,
     fenced: Vec<BrokerId>,
     out_of_contact: BTreeSet<i32>,

@@ -34,9 +34,9 @@ impl<R: Rng> Actor<R> {
         if was_active {
             effects.push(Effect::Active(false));
         }
-        // An entry with an unknown outcome may still be applied. Propose `Activate` immediately: once it is committed,
-        // that entry is stale and has no effect. After other failures, back off, because Raft may keep rejecting
-        // entries.
+        // If the outcome of the failed entry is unknown, Raft may still apply it. Propose `Activate` immediately in
+        // that case: once `Activate` is committed, the failed entry is stale and can no longer take effect. After any
+        // other failure, back off, because Raft may keep rejecting entries.
         let is_open = was_active && failure == NotDecided::Unknown;
         let retry = if is_open { now } else { now + ACTIVATION_RETRY };
         self.phase = Phase::Waiting(retry);

@@ -136,12 +136,14 @@ enum Phase {
     Active(u64),
 }
 
-/// The in-flight proposal of the current leadership.
+/// An entry that this controller has proposed to Raft in its current leadership, and the replies that still wait for
+/// it.
 #[derive(Debug)]
 struct InFlight {
     proposal: ProposalId,
     parked: Vec<Parked>,
-    /// The image version that the entry created, once it is applied. The replies wait until the actor has that image.
+    /// The image version that applying the entry produced, or `None` until then. The `parked` replies are sent once the
+    /// actor has received the image with that version.
     applied_as: Option<u64>,
 }
 
@@ -152,7 +154,7 @@ pub struct Actor<R> {
     phase: Phase,
     applied: MetadataImage,
     pipeline: Pipeline,
-    /// The controller's own requests, which are decided first.
+    /// Requests that the controller has generated itself. They are decided before the requests in `queue`.
     urgent: VecDeque<Internal>,
     queue: VecDeque<(RequestId, Request)>,
     /// The controller's own requests that are in progress, tracked to avoid queueing duplicates.

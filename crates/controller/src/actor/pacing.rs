@@ -1,4 +1,5 @@
-//! Paces large leadership transfers away from live brokers. Leaderships move in batches, called steps.
+//! Paces the transfer of many leaderships away from a broker that is still running. Leaderships move in batches, called
+//! steps, and each step waits for the brokers to apply the previous one.
 
 use std::time::Duration;
 

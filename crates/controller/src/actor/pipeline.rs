@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// Decisions are batched into one metadata log entry until the entry reaches this size. The last decision may take the
-/// entry over the limit, but not over 256 KiB, unless that decision is a large change of one topic.
+/// Decisions are batched into one metadata log entry until the entry reaches this size. The last decision added may
+/// exceed the limit. The entry still stays within 256 KiB, unless that decision is a large change to a single topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
@@ -115,16 +115,18 @@ impl Pipeline {
         self.waiting.len() >= MAX_WAITING_ENTRIES
     }
 
-    /// Starts a new entry if the last waiting entry is full. Call this before each decision, so that the decision sees
-    /// the `base_version` of the entry that will hold its records.
+    /// Starts a new log entry if the last waiting entry is full. Call this before each decision, not after it: a new
+    /// entry advances the image's version, and the decision must see the `base_version` of the entry that will hold its
+    /// records.
     pub(super) fn prepare(&mut self) {
         if self.waiting.back().is_some_and(|open| open.bytes >= JOIN_BYTES) {
             self.open_entry();
         }
     }
 
-    /// Queues the records of a validated decision. `image` is the image with those records applied. The reply is held
-    /// back with the last queued log entry, or is returned if the queue is empty.
+    /// Queues the records of a validated decision. `image` is the image with those records applied. The decision's
+    /// reply must wait until the last queued log entry is committed, so it is attached to that entry. If no entry is
+    /// queued, the reply is returned instead.
     pub(super) fn accept(
         &mut self,
         origin: Origin,
@@ -135,7 +137,8 @@ impl Pipeline {
     ) -> Option<Parked> {
         let base_version = self.image.version;
         let parked = Parked { origin, reply: outcome.reply, incident, audit, is_split: outcome.entries.len() > 1 };
-        // Take the new image but keep the old version, because `open_entry` below advances the version.
+        // Keep the old version number. The version counts log entries, not decisions, and `open_entry` below advances
+        // it for each new entry.
         self.image = image;
         self.image.version = base_version;
         for (at, records) in outcome.entries.into_iter().enumerate() {

@@ -16,9 +16,11 @@ use super::returns::Returns;
 use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, ReportedLog};
 use crate::heartbeat::Heartbeat;
 
-/// How often the log directory generations of running brokers are written to the metadata log.
+/// How often the log directory generations of running brokers are written to the metadata log. A generation is a
+/// counter that reveals whether a directory was restored from an older copy.
 const GENERATIONS_INTERVAL: Duration = Duration::from_secs(10);
-/// How often a leaderless partition's election is retried after all `ELECTION_TIMEOUTS` have passed.
+/// The interval between further election attempts for a partition that is still leaderless after the first retries
+/// (`ELECTION_TIMEOUTS`).
 const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
 /// The maximum number of partitions in one `ElectLeaderless` request, so that elections cannot delay other requests.
 const MAX_ELECTIONS: usize = 2000;
@@ -128,8 +130,9 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        // Queue the request directly, because `request_internally` would drop it if an identical request is still
-        // uncommitted. That earlier request was decided without the newest log reports.
+        // Queue the election directly, because `request_internally` would drop it as a duplicate while an identical
+        // request is uncommitted. The election has to run again, because the earlier one did not see the brokers'
+        // newest log reports.
         for partitions in self.reports.take_due(now, &self.applied).chunks(MAX_ELECTIONS) {
             self.urgent.push_back(Internal::ElectLeaderless(partitions.to_vec()));
         }

@@ -19,7 +19,8 @@ pub(super) struct Bench {
     pub(super) actor: Actor<StdRng>,
     pub(super) log: MetadataImage,
     pub(super) now: u64,
-    /// If set, the test runs each decision with `decide` and `finish`. Otherwise decisions complete immediately.
+    /// If true, the actor's decisions stay pending until the test runs them with `decide` and `finish`. Otherwise they
+    /// complete immediately.
     pub(super) holds_decisions: bool,
     pub(super) open: Vec<(ProposalId, MetadataEntry)>,
     replies: Vec<(u64, Result<Reply, NotDecided>, u64)>,
@@ -260,7 +261,8 @@ fn an_error_waits_for_the_commit_that_it_depends_on() {
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
     let other = bench.ask(create(&bench, "b"));
-    // The second request fails only if the first one commits, so its error is held back until then.
+    // `again` creates the same topic as `first`. Its error is correct only if `first` commits, so the reply is held
+    // back until then.
     assert_eq!(bench.open.len(), 1);
     assert!(bench.has_no_reply(first) && bench.has_no_reply(again) && bench.has_no_reply(other));
     bench.commit();

@@ -4,7 +4,7 @@
 //! The main modules, each of which depends only on the earlier ones, are `context` (what a decision reads and writes),
 //! `partitions`, `brokers` and `admin` (Kafka admin requests).
 //!
-//! A large change is split into entries at points where the image is valid, so that an entry has at most 256 KiB. The
+//! A large change is split into log entries of at most 256 KiB, such that the image is valid after each entry. The
 //! exception is a client's change of one topic, which stays in one entry of up to 6 MiB so that it is atomic.
 
 mod admin;

@@ -9,8 +9,8 @@ use super::request::Request;
 /// records are grouped into log entries, each of which leaves the metadata consistent.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outcome {
-    /// The records of each entry, in order. Empty if nothing changes. The first entry may be merged with the records of
-    /// other decisions that were made on the same metadata version.
+    /// The metadata records, grouped into log entries, in order. Empty if nothing changes. The first group may share
+    /// its log entry with the records of other decisions that were made on the same metadata version.
     pub entries: Vec<Vec<MetadataRecord>>,
     /// The reply, which may be sent once `entries` and the records of all earlier decisions are committed.
     pub reply: Reply,
@@ -49,7 +49,8 @@ impl Outcome {
         Ok(image)
     }
 
-    /// Whether this outcome is one step of a large leadership transfer, so that the request has to be repeated.
+    /// Whether `request` has to be decided again to finish its work. Requests that move many partition leaderships do
+    /// so in steps of limited size, and each outcome covers only one step.
     pub fn is_step_of(&self, request: &Request) -> bool {
         match request {
             Request::RebalanceLeaders | Request::DemoteBroker(..) | Request::EnforceDemotions => {

@@ -22,7 +22,8 @@ pub enum Request {
     FenceBroker(BrokerReference),
     /// A broker asks to be fenced because its disk does not respond. Requested by the controller's heartbeat tracking.
     FenceStalled(BrokerReference),
-    /// A broker wants to stop, so its leaderships have to move. Requested by the controller's heartbeat tracking.
+    /// A broker wants to stop, so other brokers must take over as leaders. Requested by the controller's heartbeat
+    /// tracking.
     ControlledShutdown(BrokerReference),
     /// Demotes a broker that is much slower than the others. Requested by the controller itself.
     DemoteBroker(BrokerReference, Demotion),
@@ -35,10 +36,11 @@ pub enum Request {
         broker: BrokerReference,
         directories: Vec<DirectoryId>,
     },
-    /// Repeats the elections of partitions without a leader. Requested by the controller itself.
+    /// Retries leader election for these leaderless partitions. Requested by the controller itself.
     ElectLeaderless(Vec<TopicIdPartition>),
-    /// Records the generations that brokers have reported for their log directories. A generation is a counter that
-    /// reveals a restore from an older copy. Requested by the controller itself.
+    /// Records the generations that brokers have reported for their log directories. A generation is a counter stored
+    /// in the directory. If it goes backwards, the directory was restored from an older copy. Requested by the
+    /// controller itself.
     RecordGenerations,
     /// A broker reports which log directory holds each of its replicas (KIP-858).
     AssignDirectories(AssignDirectories),

@@ -40,8 +40,8 @@ const MAX_QUIET_PERIOD_MS: u32 = 640_000;
 /// `MAX_QUIET_PERIOD_MS`. The quiet period is how long a broker must work normally for its demotion to end.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
 
-/// The resources that are checked for slowness. The CPU comes first, because a process that waits for the CPU also
-/// seems to flush slowly.
+/// The resources that are checked for slowness. The CPU is checked first, because a broker that is short of CPU also
+/// measures slow flushes, and its disk should not be blamed for that.
 const RESOURCES: [SlowResource; 2] = [SlowResource::Cpu, SlowResource::Disk];
 
 /// The delays that a broker has measured since its previous heartbeat.
@@ -225,9 +225,9 @@ impl Degradation {
         if !is_enabled {
             return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
         }
-        // Only one broker or rack can be demoted at a time, so a current demotion may block that of another slow
-        // broker. In that case, restore the demoted brokers that work normally again, without waiting for their quiet
-        // period.
+        // Only one broker or rack can be demoted at a time, so a current demotion may prevent the demotion of another
+        // slow broker. In that case, end the demotion of each broker that works normally again. Do not wait for its
+        // quiet period, the time for which it would usually have to stay normal first.
         let is_in_the_way = slow
             .iter()
             .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());

@@ -17,8 +17,8 @@ pub(super) struct Session {
     /// The controller's committed metadata version when the broker's last heartbeat arrived.
     committed: u64,
     pub caught_up_at: Option<MonotonicTime>,
-    /// The metadata version that a fenced broker must apply before it can be unfenced. This version shows the broker as
-    /// fenced. With older metadata, the broker may believe that it still leads partitions that have new leaders.
+    /// The metadata version that a fenced broker must apply before it can be unfenced. In this version the broker is
+    /// already fenced. A broker with older metadata might act as leader of partitions that now have other leaders.
     pub unfenced_from: Option<u64>,
     pub offline_directories: Vec<DirectoryId>,
     /// Whether the session's expiry has been reported. A new heartbeat clears the flag.
@@ -52,8 +52,8 @@ impl Session {
     }
 
     /// Returns when and why the session expires if no further heartbeat arrives. The timeout is shorter if the broker's
-    /// address has begun to refuse probes since the last heartbeat. A host that has disappeared never closes its
-    /// heartbeat stream, so the refused probe is the only early sign.
+    /// address has begun to refuse probes (test connections) since the last heartbeat. A host that has disappeared
+    /// never closes its heartbeat stream, so a refused probe is the only early sign of that failure.
     pub fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
         match self.connection_refused_at.is_some_and(|at| at > self.last_heard) {
             true => (self.last_heard + timeout.min(3 * probe_timeout(timeout)), Expiry::ConnectionRefused),
@@ -79,9 +79,9 @@ impl Session {
         );
     }
 
-    /// Updates `caught_up_at` from the metadata `version` in a heartbeat. The broker is caught up now if it has reached
-    /// `committed`. If it has reached only the version that was committed at its previous heartbeat, it is considered
-    /// caught up as of that heartbeat.
+    /// Updates `caught_up_at` from a heartbeat. `version` is the broker's metadata version, and `committed` is the
+    /// controller's. The broker is caught up now if it has reached `committed`. If it has reached only the version that
+    /// was committed at its previous heartbeat, it counts as caught up as of that heartbeat.
     pub fn note_version(&mut self, now: MonotonicTime, version: u64, committed: u64) {
         if version >= committed {
             self.caught_up_at = Some(now);

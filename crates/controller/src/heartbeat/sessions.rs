@@ -17,7 +17,7 @@ const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 /// registration can be slow if the broker has a large number of replicas.
 const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 
-/// The active controller's sessions with all brokers. Callers pass the committed metadata image to its methods.
+/// The active controller's heartbeat sessions with all brokers. A method's `image` must be the committed metadata.
 #[derive(Debug)]
 pub struct Sessions {
     timeout: Duration,
@@ -83,9 +83,9 @@ impl Sessions {
         }
     }
 
-    /// Clears the expired flag in the sessions of brokers that were unfenced between `before` and `after`. A session
-    /// can expire while its broker waits to be unfenced. An expiry is reported only once, so if the flag stayed set, a
-    /// dead broker would never be fenced again.
+    /// Clears the expired flag in the sessions of brokers that were unfenced between `before` and `after`. Such a
+    /// broker's session may have expired while the unfencing was pending. A flagged session never reports an expiry
+    /// again, so without this the broker would stay unfenced even if it is dead.
     pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         if !self.is_active {
             return;
@@ -392,16 +392,16 @@ impl Sessions {
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
         let is_connection_refused = result == ProbeResult::ConnectionRefused && !is_other;
         session.connection_refused_at = is_connection_refused.then(|| session.connection_refused_at.unwrap_or(now));
-        // A refused probe connection does not prove that the broker is down while its heartbeat stream is open. If the
-        // broker has exited, the stream will break, which triggers another probe.
+        // If the probe was refused but the heartbeat stream is still open, the broker may be running. If it has in fact
+        // exited, the stream will break, which triggers another probe.
         let may_be_running = was_heard_since || is_connection_refused && session.stream.is_some();
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
         }
         let is_fresh = now.since(session.last_heard) < 3 * probe_timeout(self.timeout);
         if result == ProbeResult::NoResponse && (probe.was_interrupted || session.stream.is_some() && is_fresh) {
-            // A timeout proves nothing if this controller was paused or the broker has just sent a
-            // heartbeat: a single packet may have been lost. Probe again.
+            // The probe timed out, but the broker may be alive: this controller was paused during the probe, or the
+            // broker has just sent a heartbeat and only a packet may have been lost. Probe again.
             self.probe(now, broker, effects);
             return;
         }

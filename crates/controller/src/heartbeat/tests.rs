@@ -151,7 +151,7 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
         [SessionEffect::Expire(reference(3, 12), Expiry::NoResponse)]
     );
     assert_eq!(bench.probed(6, ProbeId(2), ProbeResult::Responded), []);
-    // A broker that accepts the probe has one session timeout to send a heartbeat.
+    // Broker 4 responded to the probe, so its session expires only after a full session timeout without a heartbeat.
     assert_eq!(bench.tick(999), []);
     assert_eq!(bench.sessions.next_deadline(), Some(at(1000)));
     assert_eq!(bench.tick(1000), [SessionEffect::Expire(reference(4, 13), SILENT)]);
@@ -211,7 +211,8 @@ fn a_peers_report_only_starts_a_probe() {
     let probe = only_probe(&bench.probed(250, probe, ProbeResult::NoResponse));
     bench.hear(260, 7, reference(1, 10));
     assert_eq!(bench.probed(350, probe, ProbeResult::NoResponse), []);
-    // A refused probe does not expire the session while the stream is open, because the advertised port may be wrong.
+    // The broker refuses the probe's connection, but its heartbeat stream is open. The session does not expire, because
+    // the broker may merely advertise a wrong port.
     let probe = only_probe(&bench.step(400, report));
     assert_eq!(bench.probed(400, probe, ProbeResult::ConnectionRefused), []);
     let probe = only_probe(&bench.broken(400, 7));
@@ -265,7 +266,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
         |metadata_version, wants_fence| Heartbeat { metadata_version, wants_fence, ..heartbeat(reference(1, 49)) };
     assert_eq!(bench.hear_with(1, 7, beat(50, true)), [fenced()]);
     assert_eq!(bench.hear_with(2, 7, beat(49, false)), [fenced()]);
-    // To be unfenced, the broker need not apply the metadata that was committed after its first heartbeat.
+    // More metadata is committed after the broker's first heartbeat. The broker is unfenced without applying it.
     bench.image.version = 60;
     let unfence = SessionEffect::Unfence(reference(1, 49));
     assert_eq!(bench.hear_with(3, 7, beat(50, false)), [unfence, at_version(60, fenced())]);

@@ -1,7 +1,7 @@
 use crate::actor::Audit;
 
-/// Writes one audit log line for each change. The change is logged as a structured field, so that client-supplied text
-/// is quoted.
+/// Writes one audit log line for each change. The change goes into a structured field, which the logger quotes, so that
+/// text from a client cannot be mistaken for other log content.
 pub(super) fn write(Audit { caller, changes, is_certain }: &Audit) {
     let principal = caller.principal.to_string();
     let address = caller.host();

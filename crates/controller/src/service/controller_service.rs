@@ -90,8 +90,8 @@ impl ControllerService {
 
     fn leader_address(&self) -> Option<String> {
         let state = self.states.borrow();
-        // Return no address if this controller is the Raft leader but is not active yet. Redirecting the broker to this
-        // same controller would make it retry immediately.
+        // If this controller is the Raft leader but is not active yet, return no address. The leader's address would be
+        // this controller's own, and the broker would retry here without a backoff.
         if state.leads_in_term.is_some() { None } else { state.leader_address.clone() }
     }
 

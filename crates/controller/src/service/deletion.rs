@@ -12,8 +12,9 @@ use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 /// How long a node's clock reading stays valid. Expired readings are still used while a running node's clock disagrees
 /// with the time that a majority last agreed on.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
-/// For this long after a controller becomes active, the clocks that agree must be a majority of all nodes. Afterwards,
-/// a majority of the running nodes is enough, so that dead brokers do not suspend retention forever.
+/// Data may expire only while a majority of the nodes agree on the time. For at most this long after a controller
+/// becomes active, that must be a majority of all nodes. Afterwards, a majority of the running nodes is enough, so that
+/// dead brokers do not suspend retention forever.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The clock readings and deletion suspensions that nodes have reported since this controller became the leader.
@@ -23,7 +24,7 @@ pub(super) struct DeletionMonitor {
     /// The latest clock reading of each node, and when it was taken. A reading is stored as the node's wall time minus
     /// this node's monotonic time, in milliseconds, so that readings taken at different times can be compared.
     offsets: BTreeMap<BrokerId, (i64, MonotonicTime)>,
-    /// The other voters that can report their clocks. `None` until they have been asked.
+    /// The other voters that can report their clocks. `None` until this controller has asked them.
     voters: Option<BTreeSet<BrokerId>>,
     /// Until this time, the clocks that agree must be a majority of all nodes, including nodes that have not reported.
     waits_until: MonotonicTime,
@@ -128,8 +129,9 @@ impl DeletionMonitor {
             self.offsets.insert(id, (time.0.saturating_sub(millis(now)), now));
         }
         let Some(voters) = &self.voters else { return };
-        // Keep expired readings while a running node disagrees with the last majority. Otherwise a wrong clock could
-        // become the majority just because the nodes that contradict it have stopped.
+        // Expired clock readings are normally dropped. Keep them while a running node's clock disagrees with the time
+        // that a majority last agreed on. Otherwise that wrong clock could become the majority just because the nodes
+        // that contradict it have stopped.
         let is_fresh = |read_at: MonotonicTime| now.since(read_at) < READING_LIFETIME;
         let agrees = |offset: i64| self.last_majority.is_some_and(|last| last.abs_diff(offset) <= MAX_CLOCK_SKEW_MS);
         let is_disputed = self.offsets.values().any(|(offset, read_at)| is_fresh(*read_at) && !agrees(*offset));
@@ -140,9 +142,9 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        // A majority of the clocks agree, so from now on a majority of the running nodes is enough. Relax the
-        // requirement only after a broker has reported. Before that, the metadata log may not be replayed yet, so
-        // `expected` may have omitted the brokers.
+        // At first, a majority of all nodes must agree on the time, including nodes that have not reported. That has
+        // now happened, so from now on a majority of the running nodes is enough. Relax the rule only once a broker has
+        // reported. Before that, the metadata log may not be replayed yet, so `expected` may omit the brokers.
         if self.suspensions.is_some() {
             self.waits_until = now;
         }
@@ -161,8 +163,9 @@ impl DeletionMonitor {
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)
     }
 
-    /// Whether deleted topics and delegation tokens may expire. Nothing expires until a broker has reported, because
-    /// deletion suspensions are stored only on brokers.
+    /// Whether deleted topics and delegation tokens may expire. A broker can suspend deletion, for example if it
+    /// suspects a wrong clock, and only brokers store such suspensions. So nothing expires until a broker has reported
+    /// to this controller.
     pub fn may_expire(&self, (now, own): (MonotonicTime, WallTime), image: &MetadataImage) -> bool {
         let is_clear = match &self.suspensions {
             Some(suspensions) => suspensions.unconfirmed().next().is_none(),

@@ -43,7 +43,7 @@ pub(crate) enum Input {
     },
     Session(SessionEvent),
     Controllers(Controllers),
-    /// The clocks of the other voters.
+    /// The wall-clock times of the other voters in the controller quorum.
     Clocks(BTreeMap<BrokerId, Option<WallTime>>),
     CheckDeletion(CheckDeletionRequest, oneshot::Sender<CheckDeletionReply>),
     /// Asks for the metadata versions of the connected brokers.
@@ -57,10 +57,11 @@ enum TaskResult {
     Decided(Box<FinishedDecision>),
 }
 
-/// The runtimes for work whose cost grows with the cluster. On the driver's thread, such work would delay heartbeats.
+/// The tokio runtimes for work whose cost grows with the cluster size. If such work ran on the driver's thread, it
+/// would delay heartbeats.
 pub(crate) struct Workers {
     pub decisions: Handle,
-    /// Streams metadata to the brokers, and collects the sizes of their replicas.
+    /// The runtime for streaming metadata to the brokers and for collecting the sizes of their replicas.
     pub background: Handle,
 }
 
@@ -312,7 +313,7 @@ impl Driver {
                 }
             }
             Effect::RespondToHeartbeat { stream, reply } => {
-                // Drop the response if the broker's queue is full. That does not end the broker's session.
+                // If the broker's response queue is full, drop this heartbeat response. The broker's session continues.
                 if let Some((replies, _)) = self.streams.get(&stream)
                     && replies.try_send(reply).is_err()
                 {
@@ -358,7 +359,8 @@ impl Driver {
         let quorum = self.quorum.clone();
         let done = self.done.clone();
         tokio::spawn(boxed(async move {
-            // Extend the timeout by the latency between controllers, assuming that brokers are about as far away.
+            // Allow for network latency in the probe's timeout. The latency to the other controllers serves as an
+            // estimate of the latency to the broker.
             let result = match dial(&host, port, quorum.with_distance(timeout)).await {
                 Dial::Connected => ProbeResult::Responded,
                 Dial::ConnectionRefused => ProbeResult::ConnectionRefused,

@@ -6,8 +6,8 @@ use raftsman_types::{Caller, ErrorCode};
 
 use crate::decide::RequestError;
 
-/// Sets the principal of a forwarded request. If an authorizer is configured, a request without a principal gets the
-/// permissions of the peer that sent it.
+/// Fills in the principal of a forwarded request that has none, if an authorizer is configured. The request then runs
+/// with the permissions of `peer`, the node that forwarded it.
 ///
 /// # Errors
 /// The sender relies on this controller to authorize the caller, but this controller has no authorizer.

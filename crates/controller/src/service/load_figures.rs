@@ -62,7 +62,8 @@ impl LoadSurvey {
         for surveyed in join_all(asked).await {
             let Some((broker, response)) = surveyed else { continue };
             add(&mut figures, image, broker, &response);
-            // Yield after each broker, because the metadata streams run on the same thread.
+            // Yield after each broker's response, so that this loop does not delay the streams that send metadata to
+            // the brokers. They run on the same thread.
             tokio::task::yield_now().await;
         }
         let figures = Arc::new(figures);

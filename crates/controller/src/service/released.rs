@@ -31,8 +31,8 @@ fn text(value: &str) -> Str {
 
 pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
     let sender = reference(sender(request.sender.as_ref())?);
-    // Each Kafka API version below is chosen so that it can carry every field of `Administer`. CreateTopics uses
-    // version 4, whose response contains no topic configs.
+    // Each operation becomes a Kafka request, in a version that can carry all of the operation's fields. CreateTopics
+    // uses version 4, whose response contains no topic configs.
     let (version, request) = match request.operation.as_ref().ok_or(ConvertError::Missing("operation"))? {
         Operation::CreateTopics(r) => (4, KafkaRequest::CreateTopics(create_topics(r))),
         Operation::DeleteTopics(r) => (6, KafkaRequest::DeleteTopics(delete_topics(r)?)),

@@ -7,8 +7,8 @@ use tonic::{Request, Response, Status};
 
 use crate::raft::{MetadataFeed, Quorum};
 
-/// A service that reports that this controller is running, and in which cluster. Nodes query it while they wait for a
-/// migration from Kafka (a takeover) or for a rollback to Kafka.
+/// A gRPC service that reports that this controller is running, and in which cluster. Other nodes query it while they
+/// are waiting to migrate from Kafka (a takeover), or to roll back to Kafka.
 pub(crate) struct RunningNotice(Arc<MetadataFeed>);
 
 impl RunningNotice {

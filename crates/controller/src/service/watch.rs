@@ -54,13 +54,13 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
     }
 }
 
-/// Checks that the watcher's metadata is part of this controller's history. A divergence is reported only after a
-/// majority has confirmed that this controller is the leader, because any other controller may itself be out of date.
+/// Checks that the watcher's metadata is part of this controller's history. Reports a divergence only after a majority
+/// has confirmed that this controller is the leader. A controller that does not lead may itself be out of date.
 async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<(), Status> {
     let ancestry = || quorum.feed().image().ancestry_of(position);
     let mut versions = quorum.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
-    // Ignore a timeout, because the watcher's position is checked again below.
+    // Wait for this controller to reach the watcher's position. On a timeout, the checks below decide.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
     if ancestry() != Ancestry::Contained && !quorum.confirm_leadership().await {
         return Err(reply::not_active(quorum.state().leader_address.as_deref()));
@@ -76,7 +76,7 @@ async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<()
     )))
 }
 
-/// Returns when the store stalls or the controller is gone.
+/// Waits until the controller's metadata store stalls or the controller has stopped.
 async fn wait_for_stall(stalled: &mut watch::Receiver<bool>) {
     let _ = stalled.wait_for(|stalled| *stalled).await;
 }

@@ -57,8 +57,8 @@ pub fn request(world: &World, words: &[&str]) -> Request {
             let requests = vec![RemoteLogRequest { at: world.at(topic, partition), leader_epoch, change }];
             Request::AlterRemoteLogs(AlterRemoteLogs { sender, requests })
         }
-        // `restore t id=1 epoch=4 end=5 restoring producers=45
-        // cleanup.policy=compact` restores `t` from a backup. `producers=45` sets the backup's next producer id to 2⁴⁵.
+        // `restore t id=1 epoch=4 end=5 restoring producers=45 cleanup.policy=compact` restores `t` from a backup.
+        // `producers=45` sets the backup's next producer id to 2⁴⁵.
         "restore" => {
             let partition =
                 RestoredPartition { leader_epoch: LeaderEpoch(given(words, "epoch").unwrap()), log: log(words) };

@@ -22,8 +22,8 @@ fn without(feature: &str) -> Vec<FeatureRange> {
     features::supported().into_iter().filter(|(name, _, _)| &**name != feature).collect()
 }
 
-/// Builds the feature reports of two controllers. Controller 1 runs the current release, and controller 2 reports
-/// `second`.
+/// Builds what two controllers report about the features they support. Controller 1 supports those of the current
+/// release, and controller 2 reports `second`.
 fn controllers(second: Report) -> Controllers {
     Controllers([(BrokerId(1), Some(features::supported())), (BrokerId(2), second)].into())
 }

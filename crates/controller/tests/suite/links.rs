@@ -202,7 +202,8 @@ fn only_create_adopts_a_topic_and_only_the_one_that_was_promoted() {
 
 #[test]
 fn a_rewind_returns_to_the_later_of_both_clusters_switches() {
-    // This cluster failed over at offset 7.
+    // This cluster failed over at offset 7. Each case gives the offset at which the source cluster promoted its own
+    // copy (if it did), the source log's start and end, and the expected `needed_from` and `common_end`.
     for (promoted_end, (start, end), needed_from, common_end) in [
         (None, (2, 9), 2, 7),
         (Some(5), (2, 9), 2, 7),
@@ -228,8 +229,8 @@ fn a_rewind_returns_to_the_later_of_both_clusters_switches() {
             (LinkState::Stopping, Following)
         );
 
-        // If a failover happens before the rewind has truncated the log, the diverged local records must not be
-        // mistaken for records from the source cluster.
+        // Fail over again before the rewind has truncated the log. The log still has local records after `common_end`,
+        // and they must not count as records mirrored from the source cluster.
         send(world, request("failover", &[]));
         advance(world, Aborting, |update| update.ends[0].end_offset = 20);
         assert_eq!(mirror(world).ends[0].offset, common_end);

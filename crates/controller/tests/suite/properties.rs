@@ -143,8 +143,8 @@ fn run_operations(ops: &[Op], min_isr: i32) {
         let Some(request) = request(&world, op) else { continue };
         let before = world.image.clone();
         run_checked(&mut world, &request);
-        // Skip the election check for ISR changes. An ISR expansion may complete a reassignment, and cleanly elect a
-        // replica that was not in the previous ISR.
+        // Skip `check_elections` for ISR changes. An ISR expansion may complete a reassignment and elect the replica
+        // that has just joined. That election is clean, although the new leader was not in the previous ISR.
         if !matches!(op, Op::Isr { .. }) {
             check_elections(&before, &world.image);
         }

@@ -6,7 +6,7 @@ use raftsman_types::BrokerId;
 
 use crate::support::{World, new_topic, registration};
 
-/// Returns a `KafkaOrigin` that makes all current broker registrations look as if Kafka had made them.
+/// Returns a `KafkaOrigin` under which all brokers registered so far count as registered by Kafka, before the takeover.
 fn origin(world: &World) -> KafkaOrigin {
     KafkaOrigin { metadata_version: 21, kraft_version: 0, quorum_epoch: 1, first_version: world.image.version + 1 }
 }

@@ -48,8 +48,8 @@ pub(crate) fn pairs<'a>(words: &'a [&'a str]) -> Vec<(&'a str, &'a str)> {
     words.iter().filter_map(|word| word.split_once('=')).collect()
 }
 
-/// Parses a step such as `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written damaged=t-0 missing=t-1
-/// generation=5 stopped-in=3`.
+/// Parses a step that registers a broker, such as `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written
+/// damaged=t-0 missing=t-1 generation=5 stopped-in=3`.
 fn register(world: &World, words: &[&str]) -> Request {
     let id = number(words[1]);
     let given = |key: &str| pairs(words).into_iter().find(|(k, _)| *k == key).map(|(_, value)| value.to_owned());

@@ -133,9 +133,10 @@ impl Groups {
             let sender = group.member(member_id);
             let inputs = sender.map(|member| self.deleted_topics.outdated_inputs(group, member)).unwrap_or_default();
             let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
-                // `inputs` holds the input partitions of tasks that may have read a deleted topic. Deleting a topic
-                // removes its offsets. So a partition with a stored offset above 0 does not belong to the deleted
-                // topic.
+                // `inputs` holds the input partitions of tasks that may have read a deleted topic. A commit for such a
+                // partition is outdated unless the group has a stored offset above 0. Deleting a topic removes its
+                // offsets, so that offset must belong to the new topic. While that removal still awaits a retry, every
+                // commit by a member for the topic is outdated.
                 inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
                     || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
             };

@@ -19,8 +19,8 @@ const MAX_RECENT: usize = 1_000;
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Cleans up after a topic deletion: deletes the topic's committed offsets, and marks the streams tasks that read the
-/// topic as `OUTDATED`, so that they restart. The records of all groups go into one write. If the log rejects that
-/// write, each group is retried separately.
+/// topic as `OUTDATED`, so that they restart. The cleanup records of all groups are appended in one write. If the log
+/// rejects that write, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
@@ -66,7 +66,8 @@ impl DeletedTopics {
         if topics.is_empty() {
             ctx.deadlines.set(ctx.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
         }
-        // Avoid duplicates: a streams group can get here twice, once for its members and once for its offsets.
+        // Do not add the same topics twice. A streams group can get here twice for one rejected write, once for its
+        // members and once for its offsets.
         if !topics.ends_with(&self.writing) {
             topics.extend_from_slice(&self.writing);
         }
@@ -92,9 +93,9 @@ impl DeletedTopics {
         held
     }
 
-    /// Returns the partitions of deleted topics that are inputs of a member's `OUTDATED` tasks. `OUTDATED` does not say
-    /// which topic was deleted, so a task's input topics are looked up in `recent`. If none is found there, all input
-    /// partitions of the task are returned.
+    /// Returns the partitions of deleted topics that a member's tasks read. Such tasks are marked as `OUTDATED`, but
+    /// the mark does not say which input topic was deleted. A task's input topics are therefore looked up among the
+    /// `recent` deletions. If none is found there, all input partitions of the task are returned.
     pub fn outdated_inputs(&self, group: &StreamsGroup, member: &streams::Member) -> BTreeSet<(Str, i32)> {
         let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut partitions = BTreeSet::new();

@@ -73,7 +73,8 @@ impl Groups {
     }
 }
 
-/// Returns since when a consumer or streams group is known to be empty, and any records needed to store that time.
+/// Returns the time since which a consumer or streams group is known to be empty, and any records that must be written
+/// to store that time.
 ///
 /// Kafka's records have no field for this time, so the target assignment's timestamp is used. When the last member
 /// leaves, the group epoch moves ahead of the assignment epoch. The next expiry pass notices this, and advances the

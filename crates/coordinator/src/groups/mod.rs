@@ -83,11 +83,12 @@ pub enum Timer {
     Sync,
     /// A classic member's session ends.
     Session(Str),
-    /// A pending member id, sent with MEMBER_ID_REQUIRED, expires because no client has joined with it.
+    /// A member id that was handed out in a MEMBER_ID_REQUIRED response expires, because no client has joined with it.
     Pending(Str),
     /// A deadline of a member of a consumer, share or streams group.
     Member(Str, Wait),
-    /// Starts a scan for expired offsets, beginning at the group id under which the timer was set.
+    /// Scans for expired offsets. Every timer is set under a group id, and this timer's group id is where the scan
+    /// starts.
     Expiry,
     /// Retries a group's cleanup after a topic deletion, because the log rejected the cleanup's records.
     DeletedTopics,
@@ -198,8 +199,8 @@ impl Machine for Groups {
     }
 
     /// Handles a write that the log rejected. If the write was a cleanup after a topic deletion, schedules a retry.
-    /// Otherwise reloads the group from the stored state. Only classic groups and group protocol conversions (upgrades
-    /// and downgrades) need the reload, because they change in-memory state before the write.
+    /// Otherwise reloads the group from the stored state, to undo changes that were made in memory before the write.
+    /// Only classic groups and conversions between group protocols make such changes.
     fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
@@ -257,8 +258,8 @@ impl Groups {
         }
     }
 
-    /// Installs a new metadata image. Members see its effects with their next heartbeats. Per-group session timeouts
-    /// are unknown until the first image after loading arrives, so that image restarts all session timers.
+    /// Installs a new metadata image. Members see its effects with their next heartbeats. The first image after loading
+    /// also restarts all session timers, because they were set before the groups' own session timeouts were known.
     fn on_topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
@@ -302,8 +303,8 @@ impl Groups {
     /// Drops a classic group that has neither members nor a stored record.
     fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
         let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
-        // Keep a group whose generation is above 0 (`is_untouched` is false), because the write of its first record may
-        // still be in flight.
+        // A group whose generation is above 0 (`is_untouched` is false) is kept even without a stored record, because
+        // the write of its first record may still be in flight.
         if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
             self.classic.remove(group_id);
         }

@@ -17,7 +17,8 @@ const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
 /// After a rebalance, the heartbeat interval is roughly the time since the last assignment divided by this value. The
 /// interval grows only gradually, because one rebalance is often followed by another.
 const CALMING: u32 = 10;
-/// A member's minimum interval (`Pace::least`) is halved after its heartbeats have been on time for this long.
+/// A late heartbeat raises a member's minimum heartbeat interval (`Pace::least`). That minimum is halved again each
+/// time the member's heartbeats have been on time for this long.
 const RECOVERY: Duration = Duration::from_secs(5);
 
 /// The time between two heartbeats of a member while its group rebalances.

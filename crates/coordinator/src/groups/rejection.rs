@@ -62,8 +62,8 @@ impl Request {
     /// fatal.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
         match (self, error) {
-            // Report success. The member's session timeout starts only once the group is loaded, so the member has
-            // nothing to do.
+            // While the coordinator is loading, report success to a heartbeat. The member need not react, because its
+            // session timeout starts only once the group is loaded.
             (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             // A coordinator that is still loading has lost the rebalance in progress, so make the member rejoin.
             (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,

@@ -31,9 +31,9 @@ pub enum Request {
     JoinGroup(JoinGroupRequest),
     /// Asks for the member's assignment. The leader's request carries the assignments of all members.
     SyncGroup(SyncGroupRequest),
-    /// Renews the member's session.
+    /// Renews the session of a classic group's member.
     Heartbeat(HeartbeatRequest),
-    /// Removes members.
+    /// Removes members from a group, at their own or an administrator's request.
     LeaveGroup(LeaveGroupRequest),
     /// Stores offsets. The caller must set each topic's name, and also its topic id if that is known.
     OffsetCommit(OffsetCommitRequest),
@@ -108,8 +108,8 @@ pub struct ShareTopicsChange {
     pub removed: Vec<Uuid>,
 }
 
-/// Whether a share group is empty, its group epoch, and the (id, name, partitions) of each topic for which the group
-/// may have offsets.
+/// The response to `Request::ShareGroupTopics`: whether the share group is empty, its group epoch, and the topics for
+/// which it may have offsets, each as (id, name, partitions).
 pub type ShareGroupTopics = (bool, i32, Vec<(Uuid, Str, Vec<i32>)>);
 
 impl Request {

@@ -262,8 +262,9 @@ impl Groups {
             }
             group => {
                 ctx.write(decide_delete_group(ctx.stored, group_id));
-                // A classic group with a stored record leaves `self.classic` when its tombstone is replayed. A group
-                // without a record gets no tombstone, so remove it now, together with its pending member ids.
+                // A deleted classic group is normally removed from `self.classic` when its tombstone is replayed. A
+                // group that never stored a metadata record gets no tombstone, so remove it here, together with its
+                // pending member ids.
                 if stored.is_none_or(|stored| stored.metadata.is_none())
                     && let Some(group) = group
                 {

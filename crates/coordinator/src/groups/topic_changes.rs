@@ -13,7 +13,8 @@ const MAX_NAMES: usize = 10_000;
 pub(super) struct TopicChanges {
     /// The topics that were created or deleted, or whose partition count or replicas changed, oldest first.
     names: Vec<Arc<str>>,
-    /// Maps each group that has checked its topics to the length of `names` at the time of that check.
+    /// For each group, how many entries of `names` it has already seen. A group that is not in the map has to recheck
+    /// its topics.
     checked: HashMap<Str, usize>,
 }
 

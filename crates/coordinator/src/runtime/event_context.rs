@@ -12,7 +12,7 @@ pub struct EventContext<'a, M: Machine> {
     pub config: &'a M::Config,
     /// The state that results from the records in the log.
     pub state: &'a M::State,
-    /// `state` together with the records of open transactions.
+    /// The stored state as in `state`, together with the records of transactions that are still open.
     pub stored: &'a Stored<M>,
     /// The machine's timers.
     pub deadlines: &'a mut Deadlines<M::Timer>,

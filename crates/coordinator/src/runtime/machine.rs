@@ -28,9 +28,9 @@ pub trait Machine: Debug + Sized + Send + 'static {
     type Request: Debug;
     /// Responses to clients.
     type Reply: Debug + Send;
-    /// A request to another broker. Each call results in exactly one [`Input::CallResult`], even if the call fails. If
-    /// the machine is unloaded, its in-flight calls are lost. After loading, it must repeat them based on its stored
-    /// state.
+    /// A request to another broker. Each call results in exactly one [`Input::CallResult`], even if the call fails. The
+    /// exception is that in-flight calls are lost if the machine is unloaded. The next machine that loads the partition
+    /// must work out from the stored state which calls to repeat.
     type Call: Debug + Send;
     /// The result of a call. It must identify the call that it belongs to.
     type CallResult: Debug + Send;
@@ -40,8 +40,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Applies a record from the log to `state`. Cannot fail: a tombstone for an unknown key changes nothing.
     fn replay(state: &mut Self::State, record: &Self::Record);
 
-    /// Creates the state machine after a partition is loaded. This method may set timers, but must not write or send
-    /// anything. Calls that have to be repeated are sent when a timer fires.
+    /// Creates the state machine after a partition is loaded. This method may set timers, but must not write records or
+    /// send anything. To repeat a call that the previous coordinator left unfinished, set a timer that sends it.
     fn load(ctx: &mut EventContext<'_, Self>) -> Self;
 
     /// Handles one input, and adds the resulting records, responses and calls to `ctx`. `rng` generates ids.
@@ -90,8 +90,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
 pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// The key for compaction.
     type Key: Debug + Eq + Hash + Send;
-    /// The entity that a record changes, for example one group's membership. A response waits for uncommitted writes to
-    /// the subjects that it depends on.
+    /// The entity that a record changes, for example one group's membership. A response that depends on a subject (see
+    /// `EventContext::depend_on`) is held back until all earlier records about that subject are committed.
     type Subject: Debug + Eq + Hash + Send;
 
     fn key(&self) -> Self::Key;

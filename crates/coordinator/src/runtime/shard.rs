@@ -97,7 +97,8 @@ struct InFlight<M: Machine> {
     records: Arc<[M::Record]>,
     outgoing: Vec<(Outgoing<M>, WriteId)>,
     incidents: Vec<Incident>,
-    /// Whether the in-memory state already assumes that the records were written and the calls were sent.
+    /// Whether the state machine has already changed its in-memory state as if the records were written and the calls
+    /// sent. If the log rejects the records, the machine must then be told, so that it can undo those changes.
     is_ahead: bool,
 }
 

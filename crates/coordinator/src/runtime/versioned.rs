@@ -8,8 +8,8 @@ use super::RecordError;
 /// with tagged fields (KIP-915).
 const TAGS_READABLE_FROM: i16 = 9;
 
-/// Whether record values may have tagged fields. In a cluster migrated from Kafka, the original Kafka version must
-/// still be able to read the values after a rollback.
+/// Whether record values may have tagged fields. False if the cluster was migrated from a Kafka version that may be
+/// unable to read them, because a rollback to that version must remain possible.
 pub(crate) fn may_write_tags(image: &MetadataImage) -> bool {
     image.origin.is_none_or(|kafka| kafka.metadata_version >= TAGS_READABLE_FROM)
 }

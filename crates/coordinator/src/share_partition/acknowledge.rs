@@ -79,8 +79,8 @@ impl SharePartition {
                 return Err(ErrorCode::InvalidRequest);
             }
             previous = batch.last;
-            // Ignore offsets below `log_start`, whose records were deleted. Reject any other offset below `start`,
-            // because its record is already finished and no member holds it.
+            // Offsets below `log_start` were deleted from the log, and are ignored. Offsets from there up to `start`,
+            // the share partition's start offset, are rejected: their records are finished, so no member holds them.
             let first = batch.first.max(self.log_start);
             let is_held = first >= self.start
                 && batch.last < self.end

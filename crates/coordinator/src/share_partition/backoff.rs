@@ -7,9 +7,9 @@ use super::{Kind, Limits, SharePartition, Span, Status, given_up};
 const JITTER_DIVISOR: u32 = 5;
 
 impl SharePartition {
-    /// Restarts the backoff of records that await redelivery. Call this after loading, because backoff deadlines are
-    /// not stored. `previous` is the share partition from before the reload, if this broker still has it. In that case,
-    /// the records keep their previous deadlines.
+    /// Restarts the backoff of records that await redelivery. Call this after loading the state, because backoff
+    /// deadlines are not stored. If this broker still has the share partition from before the reload, pass it as
+    /// `previous`, so that the records keep their deadlines.
     pub fn restart_backoffs(&mut self, now: MonotonicTime, limits: &Limits, previous: Option<&SharePartition>) {
         self.transition(self.start, self.end - 1, &|span| {
             (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))

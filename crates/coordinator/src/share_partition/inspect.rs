@@ -6,9 +6,9 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{KeyQueues, Kind, Limits, SharePartition, Span, Status};
 
-/// Determines the minimum read-ahead: `min(limits.records, limits.waiting) / READ_AHEAD_STEPS` records. The minimum
-/// applies only while members still have records to acquire. Without it, each fetch would decompress a batch to inspect
-/// only a few records.
+/// While members still have records to acquire, the leader reads ahead in the log only if it can inspect at least
+/// `min(limits.records, limits.waiting) / READ_AHEAD_STEPS` records. Otherwise each fetch would decompress a batch to
+/// inspect only a few records.
 const READ_AHEAD_STEPS: i64 = 8;
 
 /// The settings that hold records back because of their content.
@@ -98,7 +98,8 @@ impl SharePartition {
     /// Marks each inspected record as available, delayed or blocked by its key. Stops early if the limit on waiting or
     /// in-flight records is reached.
     pub fn inspect(&mut self, limits: &Limits, inspection: &Inspection) {
-        // Discard the result if it skips uninspected records. That happens if `restart_inspection` ran during the read.
+        // Discard the result if there are uninspected records before its first offset. That happens if
+        // `restart_inspection` moved `inspected` back while the log was being read.
         if self.has_unfinished(self.inspected, inspection.from - 1) {
             return;
         }
@@ -122,9 +123,9 @@ impl SharePartition {
 
     fn may_inspect(&self, offset: Offset, limits: &Limits) -> bool {
         match offset < self.end {
-            // Records in retry backoff do not count towards the waiting limit here. Such a record may still need
-            // inspection before it can be delivered. If it counted, it could block its own inspection and stall the
-            // partition.
+            // Count only delayed and key-blocked records against `limits.waiting`, not records in retry backoff. A
+            // record in backoff may still need inspection before it can be delivered. If it counted, the limit could
+            // prevent that inspection and stall the partition.
             true => self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked) < limits.waiting,
             false => self.capacity(limits) > 0,
         }
@@ -140,7 +141,7 @@ impl SharePartition {
             self.keys.insert(first, key);
         }
         match self.rules.due(timestamp) {
-            // Delay only records that were never delivered. A delivered record has already been due.
+            // The record is not due yet. Delay it unless it was delivered before, because then it was already due once.
             Some(due) if due > self.wall => self.transition(first, last, &|span| {
                 (span.status == Status::Available && span.deliveries == 0).then_some(Status::Delayed(due))
             }),
@@ -157,8 +158,8 @@ impl SharePartition {
     }
 
     /// For each key of the records `first..=last`, unblocks the next record with that key. Call this only once the
-    /// share coordinator has stored `first..=last` as finished. Otherwise a new leader could redeliver one of those
-    /// records after its successor, out of order.
+    /// share coordinator has stored `first..=last` as finished. Otherwise, after a leader change, one of these records
+    /// could be delivered again after the next record with its key, which breaks the key's order.
     pub(super) fn free_keys(&mut self, first: Offset, last: Offset) {
         for head in self.keys.remove(first..last + 1) {
             self.transition(head, head, &|span| (span.status == Status::Blocked).then_some(Status::Available));
@@ -168,8 +169,8 @@ impl SharePartition {
     fn restart_inspection(&mut self) {
         self.inspected = self.start;
         self.latest_due = None;
-        // Keep the key queues if delivery is ordered. A finished record must stay queued and block its key until the
-        // share coordinator has stored it as finished.
+        // Clear the per-key queues only if delivery is not ordered by key. With ordering, a finished record must stay
+        // queued, and block later records with its key, until the share coordinator has stored it as finished.
         if !self.rules.is_ordered {
             self.keys = KeyQueues::default();
         }

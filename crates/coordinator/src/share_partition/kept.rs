@@ -17,8 +17,9 @@ pub struct KeptPartition {
 
 impl KeptPartition {
     /// Restores the state that the previous leader persisted. `latest` is the offset after the log's last committed
-    /// record. `first` is the start offset for a group that has not read the partition yet. If a [`Change`] is
-    /// returned, it must be persisted before members get records, or the next leader would start at a different offset.
+    /// record. `first` is the start offset for a group that has not read the partition yet. Also returns a [`Change`]
+    /// if the restored state differs from the stored one. Persist it before members get records, or the next leader
+    /// would start at a different offset.
     ///
     /// # Errors
     /// Returns the errors of [`SharePartition::load`].
@@ -104,7 +105,8 @@ impl KeptPartition {
     }
 
     /// Returns the spans (runs of records in the same state) with changes that the share coordinator has not confirmed.
-    /// Each span is written whole, so that adjacent finished ranges are merged in the stored state too.
+    /// A span is returned whole even if only a part has changed. Finished ranges that were merged in memory are thus
+    /// merged in the stored state too.
     fn unstored_batches(&self) -> Vec<StateBatch> {
         let SharePartition { unstored, spans, .. } = &self.machine;
         let changed = unstored.iter().flat_map(|range| spans.overlapping(range.first..=range.last));

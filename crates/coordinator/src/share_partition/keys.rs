@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use raftsman_types::Offset;
 
-/// One queue of records per key hash. A record stays queued until the share coordinator has stored it as finished. Only
-/// a queue's head may be delivered.
+/// Orders a share partition's deliveries by record key, with one queue per key hash. Only the first record of a queue
+/// may be delivered. A record stays queued until the share coordinator has stored it as acknowledged or archived.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct KeyQueues {
     keys: BTreeMap<Offset, u64>,

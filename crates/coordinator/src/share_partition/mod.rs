@@ -48,9 +48,9 @@ pub use waiting::{Readiness, WaitingSummary};
 
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
-/// The leader stops reading ahead at this many unfinished records, so that a ShareSnapshot record fits into a 1 MiB
-/// batch. In the worst case, each unfinished record takes 40 bytes: its own state batch, and another for the finished
-/// range after it.
+/// The leader stops reading ahead at this many records that are neither acknowledged nor archived. The limit keeps the
+/// partition's stored state, one ShareSnapshot record, within 1 MiB. In the worst case, each such record adds 40 bytes:
+/// one state batch for itself, and one for the finished range after it.
 const MAX_UNFINISHED: i64 = 24_000;
 
 /// The share group settings that govern record delivery from a share partition.
@@ -65,7 +65,8 @@ pub struct Limits {
     pub records: i64,
     /// Whether rejected and undeliverable records are written to a dead-letter topic before they are archived.
     pub keeps_dead_letters: bool,
-    /// The number of waiting records at which the leader stops reading ahead.
+    /// The leader stops reading ahead when this many records are waiting. A record waits if it was read, but a delivery
+    /// delay, a retry backoff or an earlier record with the same key holds it back.
     pub waiting: i64,
     /// The wait before a record's second delivery. It doubles with each attempt, up to `max_backoff`.
     pub backoff: Duration,
@@ -97,7 +98,7 @@ pub struct SharePartition {
     /// The delivery state of every offset from `start` to `end`.
     spans: Spans,
     start: Offset,
-    /// The offset after the last record that was acquired, finished, or checked for its due time or key.
+    /// The offset after the last record whose delivery state is tracked. See [`SharePartition::end`].
     end: Offset,
     /// Acknowledgements below this offset are ignored, because the records were deleted from the log. Initially 0, and
     /// set to the log start offset whenever the log start offset passes `start`.
@@ -107,14 +108,14 @@ pub struct SharePartition {
     /// The changes that the share coordinator has not confirmed yet, oldest first.
     unstored: VecDeque<ChangedRange>,
     rules: DeliveryRules,
-    /// The offset up to which unfinished records have been inspected, that is, checked against `rules`.
+    /// The offset up to which the leader has read the unfinished records to check their due times and keys (`rules`).
     inspected: Offset,
     keys: KeyQueues,
     /// The maximum number of records that each member may acquire in its next fetch, if delivery is ordered by key.
     allowances: BTreeMap<Str, i64>,
     wall: WallTime,
-    /// The latest due time among the records already treated as due. If the wall clock goes back before this time, the
-    /// records' due times are checked again.
+    /// A delayed record must not be delivered before its due time. This is the latest due time among the records
+    /// already treated as due. If the wall clock is set back before it, the records' due times are checked again.
     latest_due: Option<WallTime>,
     removed: u64,
 }
@@ -159,7 +160,8 @@ impl SharePartition {
         self.start
     }
 
-    /// The offset after the last record that was acquired, finished, or checked for its due time or key.
+    /// The offset after the last record whose delivery state is tracked. Tracking starts when a record is acquired,
+    /// finished, or read ahead to learn its due time or key.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -180,8 +182,8 @@ impl SharePartition {
         self.spans.overlapping(self.start..=self.end).filter_map(kept::state_batch).collect()
     }
 
-    /// The next offset to acquire. `None` while a limit is reached, or while the next records still have to be checked
-    /// for their due time or key.
+    /// The next offset that a member may acquire. `None` while a limit is reached. With delayed or key-ordered
+    /// delivery, also `None` until the leader has read the next records to learn their due times or keys.
     pub fn next_offset(&self, limits: &Limits) -> Option<Offset> {
         let available = self.spans.first_of(Kind::Available).map(|(first, _)| first);
         let next = available.or_else(|| (self.capacity(limits) > 0).then_some(self.end))?;
@@ -246,9 +248,9 @@ impl SharePartition {
         }
     }
 
-    /// Returns how many more records members may acquire under the in-flight limit. Returns `i64::MAX` if
-    /// [`may_wait`](Self::may_wait) is false, because [`capacity`](Self::capacity) already enforces the limit in that
-    /// case.
+    /// Returns how many more records members may acquire under the in-flight limit. Without a delivery delay, ordering
+    /// by key or a retry backoff ([`may_wait`](Self::may_wait) is false), returns `i64::MAX`. In that case,
+    /// [`capacity`](Self::capacity) already enforces the limit when records are read.
     fn free_locks(&self, limits: &Limits) -> i64 {
         if self.may_wait(limits) { limits.records - self.spans.count(Kind::Acquired) } else { i64::MAX }
     }

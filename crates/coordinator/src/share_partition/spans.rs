@@ -156,9 +156,9 @@ impl Span {
             || (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
     }
 
-    /// Returns the rank of an acknowledged or archived span. When a ShareUpdate record is replayed, the state with the
-    /// higher rank wins. Merging two such spans therefore keeps the higher rank, so that the merged state overrides
-    /// every state stored earlier for their records.
+    /// Returns the rank of an acknowledged or archived span. If ShareUpdate records store different states for an
+    /// offset, replay keeps the state with the higher rank. A merge of two spans must therefore keep the higher rank,
+    /// or a state stored earlier could override the merged one.
     fn precedence(&self) -> (i16, bool) {
         (self.deliveries, self.status == Status::Archived)
     }

@@ -21,10 +21,11 @@ pub struct WaitingSummary {
     pub blocked: i64,
     /// When the next backoff or delay ends.
     pub next_due: Option<WallTime>,
-    /// The offset of the record with the largest number of same-key records waiting behind it. If no record is blocked
-    /// but `is_limit_reached` is set, this is the offset of the first waiting record.
+    /// The offset of the record that blocks the most later records, which wait for it because they have the same key.
+    /// If no record is blocked but `is_limit_reached` is set, this is the offset of the first waiting record.
     pub blocking_offset: Option<Offset>,
-    /// Whether so many records wait that the leader has stopped reading ahead.
+    /// Whether the limit on records that cannot be delivered yet is reached. The leader then stops reading further in
+    /// the log for deliverable records.
     pub is_limit_reached: bool,
     /// The number of waiting records that were deleted from the log since the leader loaded the share partition.
     pub removed: u64,
@@ -40,8 +41,8 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// Whether to wake waiting fetches after a change from `before` to `self`. True if the fetches may now get records,
-    /// or if a backoff or delay now ends sooner.
+    /// Whether to wake the waiting ShareFetch requests after the share partition has changed from `before` to `self`.
+    /// True if they may now get records, or if a retry backoff or delivery delay now ends sooner.
     pub fn improves_on(self, before: Readiness) -> bool {
         self.acquirable.is_some() && self.acquirable != before.acquirable
             || self.can_read_ahead && !before.can_read_ahead
@@ -63,8 +64,8 @@ impl SharePartition {
 
     /// How long a member that found no records may wait before it fetches again, unless it is woken.
     pub fn next_wake_up(&self, now: MonotonicTime, limits: &Limits) -> Option<Duration> {
-        // Count available records too, because they can become delayed again if the wall clock jumps back. Such a
-        // record stays `Available` until its due time is next checked.
+        // With a delivery delay, count available records as well as delayed ones. If the wall clock jumps back, an
+        // available record may no longer be due, but it stays `Available` until its due time is next checked.
         let timed = self.spans.count(Kind::Delayed) + self.spans.count(Kind::Available);
         let must_recheck = self.rules.delay_ms.is_some() && timed > 0 || self.is_limit_reached(limits);
         let recheck = must_recheck.then_some(RECHECK_INTERVAL);
@@ -78,13 +79,16 @@ impl SharePartition {
         self.spans.count(Kind::Backoff) + self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked)
     }
 
-    /// The number of records that are tracked on top of the in-flight limit: all waiting records, plus the available
-    /// records that exceed the limit. The broker charges them to its memory budget.
+    /// The number of records that the share partition tracks beyond its limit on in-flight records. These are all
+    /// waiting records, plus the available records in excess of that limit. The broker charges them to its memory
+    /// budget.
     pub fn passed_over_count(&self, limits: &Limits) -> i64 {
         self.waiting_count() + (self.spans.count(Kind::Available) - limits.records).max(0)
     }
 
-    /// Whether any record is waiting, or might restart its backoff if the share partition were unloaded and reloaded.
+    /// Whether unloading the share partition could affect when records are delivered. True if any record is waiting.
+    /// Also true if a retry backoff is configured and records are available, because a reload might restart their
+    /// backoff.
     pub fn has_waits(&self, limits: &Limits) -> bool {
         self.waiting_count() > 0 || !limits.backoff.is_zero() && self.spans.count(Kind::Available) > 0
     }

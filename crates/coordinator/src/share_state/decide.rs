@@ -59,8 +59,8 @@ pub(super) fn replace(state: &State, key: &Key, value: Value) -> Vec<Record> {
         let snapshot_epoch = stored.snapshot_epoch;
         Value::Update(Update { snapshot_epoch, leader_epoch: -1, start: -1, finished_count: -1, batches: Vec::new() })
     });
-    // Write the empty update after a snapshot, because the last update is needed until the snapshot is in the log.
-    // Write the empty update before a tombstone, because the tombstone must be the share partition's last record.
+    // The empty update erases the previous update. It must follow a snapshot, because the previous update is needed
+    // until the snapshot is in the log. It must precede a tombstone, which has to be the share partition's last record.
     let values = if value == Value::Tombstone { [empty, Some(value)] } else { [Some(value), empty] };
     values.into_iter().flatten().map(|value| Record { key: key.clone(), value }).collect()
 }
@@ -71,16 +71,17 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
         return None;
     }
     let batches = since_snapshot(before, &change.batches, next.start);
-    // Prefer a snapshot once all updates since the last snapshot add up to the size of a snapshot. The earlier updates
-    // are not kept, so estimate their total size by assuming that each added as many batches as this change.
+    // Write a snapshot instead once the updates since the last snapshot are together as large as a snapshot. Earlier
+    // updates are not kept, so their total size is an estimate. It assumes that each update was larger than the one
+    // before by as many batches as this change has.
     let update_count = batches.len().div_ceil(change.batches.len().max(1));
     if batches.len() * (update_count + 1) / 2 >= next.batches.len() {
         return None;
     }
     let Stored { snapshot_epoch, leader_epoch, start, finished_count, .. } = *next;
     let update = Update { snapshot_epoch, leader_epoch, start, finished_count, batches };
-    // Use the update only if replaying it gives `next`. The two can differ because replay, as in Kafka, never lowers a
-    // delivery count.
+    // Write a ShareUpdate record only if replaying it reproduces the state `next`. It does not if `next` has a lower
+    // delivery count, because replay, as in Kafka, never lowers one.
     let replayed = updated(before, &update);
     (replayed.batches == next.batches).then_some((update, replayed))
 }
@@ -102,7 +103,8 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
 }
 
 fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
-    // A leader's `Action::Read` creates the state, so a missing state means that it was deleted since that read.
+    // A partition leader sends `Action::Read` before it writes, and that creates the share state. If the state is
+    // missing now, it has been deleted since.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if before.leader_epoch > change.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);

@@ -63,7 +63,8 @@ fn merge_by(
 
 struct Merged {
     batches: Vec<StateBatch>,
-    /// The first offset that may still be appended.
+    /// The offset after the last batch in `batches`, or the start offset while there is none. `append` skips offsets
+    /// below it, so that batches never overlap.
     next: Offset,
 }
 

@@ -116,9 +116,9 @@ pub struct Change {
     pub leader_epoch: i32,
     /// The new start offset, or -1 if unchanged.
     pub start: Offset,
-    /// The number of acknowledged or archived records. If this is -1 and `start` is non-negative, the change replaces
-    /// the stored state instead of being merged into it. A leader sends -1 if its log has lost records that the stored
-    /// state covers.
+    /// The number of acknowledged or archived records. The value -1 together with a non-negative `start` has a special
+    /// meaning: replace the stored state instead of merging into it. A partition leader sends that if the stored state
+    /// refers to records that its log has lost.
     pub finished_count: i32,
     /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
@@ -165,8 +165,8 @@ impl Machine for ShareState {
         match &record.value {
             Value::Snapshot(stored) => drop(state.insert(record.key.clone(), Arc::clone(stored))),
             Value::Update(update) => {
-                // Ignore an update whose snapshot is missing. Compaction or pruning removes a snapshot only if the
-                // state was deleted or a newer snapshot follows in the log.
+                // Ignore an update whose snapshot is no longer in the log. Nothing is lost: a snapshot is removed from
+                // the log only if the state was deleted, or if a newer snapshot follows.
                 let stored = state.get_mut(&record.key);
                 if let Some(stored) = stored.filter(|stored| update.snapshot_epoch >= stored.snapshot_epoch) {
                     *stored = Arc::new(merge::updated(stored, update));

@@ -177,7 +177,7 @@ fn kafkas_updates_add_up() {
     assert_eq!((state[&key()].start, state[&key()].finished_count), (NOT_BEGUN, -1));
     replay_update(&mut state, 4, 0, &[batch(0, 9, AVAILABLE, 1), batch(10, 19, FINISHED, 1)]);
     replay_update(&mut state, 4, 3, &[batch(5, 6, FINISHED, 2)]);
-    // Kafka stored the acknowledgement of offset 19, but reported a failure and redelivered the record.
+    // A Kafka broker stored the acknowledgement of offset 19, but reported a failure and so redelivered the record.
     replay_update(&mut state, -1, -1, &[batch(9, 9, FINISHED, 1), batch(19, 19, AVAILABLE, 2)]);
     let expected = [
         batch(3, 4, AVAILABLE, 1),

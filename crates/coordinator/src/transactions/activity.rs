@@ -17,15 +17,15 @@ const OF_BROKERS_FROM: i16 = 4;
 
 /// How long the coordinator remembers that a producer tried to commit before it had written any records.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The minimum delay between handling a transactional id and firing its timer. It ensures that the timer fires in a
-/// later step of the state machine, because one step may handle each id only once.
+/// The minimum delay between handling an event for a transactional id and firing that id's timer. One step of the state
+/// machine may handle each id only once, and the delay moves the timer to a later step.
 const TICK: Duration = Duration::from_millis(1);
 
 /// The work in progress for one transactional id: waiting requests, the transaction timeout and marker writes. It is
 /// not persisted, because a new coordinator resumes the work from the stored transaction.
 ///
-/// Some fields are set before the corresponding record is appended. In case the log rejects the record, `Timer::Wake`
-/// checks these fields against the stored transaction.
+/// Some fields are set before the corresponding record is appended, so they are wrong if the log rejects the record.
+/// When `Timer::Wake` fires, the coordinator therefore checks them against the stored transaction.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// The requests that cannot be handled yet, in arrival order.
@@ -36,11 +36,13 @@ pub(super) struct Activity {
     pub times_out_at: Option<MonotonicTime>,
     /// The markers of the transaction that is ending.
     pub markers: Option<MarkerProgress>,
-    /// The producer that tried to commit before it had written any records, and the time of its first attempt.
+    /// Set if a producer tried to commit a transaction that has no records yet. Holds the producer and the time of its
+    /// first attempt. See `reject_early_commit`.
     early_commit: Option<(TransactionalProducer, MonotonicTime)>,
     /// When the timer of this transactional id fires.
     wakes_at: Option<MonotonicTime>,
-    /// The time of the last step that handled this transactional id.
+    /// When the coordinator last handled an event for this transactional id. The id's timer fires no sooner than one
+    /// `TICK` after this time.
     looked_at: MonotonicTime,
 }
 
@@ -73,13 +75,14 @@ pub(super) struct MarkerProgress {
     pub again_at: Option<MonotonicTime>,
     /// The backoff before the next retry.
     pub pause: Duration,
-    /// Whether the first marker request still waits for the log to accept the PrepareCommit or PrepareAbort record.
+    /// Whether the PrepareCommit or PrepareAbort record has yet to be accepted by the log. The first WriteTxnMarkers
+    /// request is not sent before that.
     pub awaits_record: bool,
 }
 
 impl MarkerProgress {
-    /// Returns the progress to use if it is unknown which markers were written, for example after loading. All markers
-    /// are resent at `now`.
+    /// Creates the progress for a transaction for which it is unknown which markers were written, for example after the
+    /// coordinator has loaded it. All markers are then resent at `now`.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
         MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO, awaits_record: false }
     }
@@ -177,9 +180,9 @@ impl Transactions {
         activity
     }
 
-    /// Cleans up after the log has rejected a step's records. The step's calls to other brokers were then never sent.
-    /// Removes and returns the held requests, because they may be waiting for those calls. Marker requests need no
-    /// cleanup, because `Timer::Wake` resends them.
+    /// Cleans up after the log has rejected the records that an event produced for `id`. The event's calls to other
+    /// brokers were then never sent. Requests in `held` may be waiting for those calls, so they are removed and
+    /// returned. Unsent WriteTxnMarkers requests need no cleanup, because `Timer::Wake` resends them.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;

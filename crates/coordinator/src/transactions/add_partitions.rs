@@ -45,8 +45,8 @@ pub(super) fn decide_add_partitions(
         request.verify_only || stored.status == Status::Ongoing && request.partitions.is_subset(&stored.partitions);
     let mut next = match adds_nothing {
         true if new_topics.is_empty() => return Ok(Decision::Reply(reply)),
-        // The partitions are already in the transaction, but a topic id is new, as after a topic was recreated. Store
-        // only the new id.
+        // No partition has to be added, but a topic in the transaction has a new topic id, for example because it was
+        // recreated. Only that topic id has to be stored.
         true => stored.clone(),
         false => stored.with_partitions(&request.partitions, request.bumps_epoch, now),
     };

@@ -52,8 +52,9 @@ impl Transaction {
         self.topic_ids.iter().any(|(name, id)| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
     }
 
-    /// If the transaction is ending, moves the partitions of topics that were deleted, or undeleted under another name,
-    /// to `deferred`. Afterwards `topic_ids` has only the current id of each topic name.
+    /// When the transaction ends, defers the markers for each topic that no longer exists under the name that the
+    /// transaction used. Such a topic was deleted, and perhaps undeleted under another name. Its partitions move to
+    /// `deferred`, and `topic_ids` keeps only the id that each name has now.
     pub(super) fn defer_markers(&mut self, image: &MetadataImage) {
         let Status::Ending(end) = self.status else { return };
         let producer = self.producer;
@@ -67,8 +68,8 @@ impl Transaction {
                 self.deferred.push(DeferredMarkers { topic_id, partitions, producer, end, bumps_epoch });
             }
             match current {
-                // If the topic was recreated, the new topic also gets a marker. Without partition verification, the
-                // producer may have written to the new topic.
+                // If a new topic has taken the name, it also gets a marker. The producer may have written to the new
+                // topic, unless brokers verify that a partition belongs to the transaction (KIP-890).
                 Some(current) => self.topic_ids.insert((name, current)),
                 None => deleted_names.insert(name),
             };
@@ -93,8 +94,9 @@ impl Transactions {
         }
     }
 
-    /// If any deferred markers can be written now, sets a timer that fires immediately and sends them. Markers sent
-    /// while handling the current event could be lost: they are dropped if the log rejects that event's records.
+    /// If a topic with deferred markers has been undeleted, sets a timer that fires immediately and sends those
+    /// markers. They are not sent directly, because the current event's calls are dropped if the log rejects the
+    /// event's records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);
@@ -102,7 +104,8 @@ impl Transactions {
     }
 
     pub(super) fn send_deferred(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
-        // Do not resend markers that are in flight: a duplicate could arrive during the producer's next transaction.
+        // Do not resend markers that are in flight. A duplicate could arrive during the producer's next transaction,
+        // and would commit or abort that transaction's records.
         if self.deferred_calls.contains_key(id) {
             return;
         }

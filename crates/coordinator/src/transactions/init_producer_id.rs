@@ -29,7 +29,7 @@ pub(super) fn decide_init_producer_id(
     match stored.status {
         Status::Ending(_) => Ok(Decision::AwaitEnd),
         Status::Ongoing => Ok(Decision::EndFirst(stored.fenced(sender, now))),
-        // This is a retry: the client did not receive the previous response.
+        // The client missed the response that gave it the current producer id and epoch. Send them again.
         _ if is_repeated && !stored.is_only_fencing() => Ok(Decision::Reply(init_producer_id_reply(stored.producer))),
         _ if stored.has_last_epoch() => Ok(first_epoch(request, sender, unused, now)),
         _ => {

@@ -86,8 +86,8 @@ pub(super) fn record_bytes(id: &Str, transaction: &Transaction) -> usize {
     let names: usize = topics.into_iter().map(|topic| topic.len() + PER_TOPIC).sum();
     let deferred_bytes = |partitions: usize| PER_DEFERRED + partitions * size_of::<i32>();
     let deferred: usize = transaction.deferred.iter().map(|markers| deferred_bytes(markers.partitions.len())).sum();
-    // Any topic may be deleted during the transaction, and the record then stores that topic's unwritten (deferred)
-    // markers. Reserve space for them.
+    // If a topic is deleted during the transaction, its markers are deferred and stored in the record. Reserve space
+    // for that case for every topic.
     let id_bytes = |(name, _): &(Str, TopicId)| {
         name.len() + PER_TOPIC_ID + deferred_bytes(transaction.partitions_of(name).count())
     };
@@ -194,9 +194,9 @@ fn previous(
     status: Status,
 ) -> Option<TransactionalProducer> {
     if value.previous_producer_id < 0 {
-        // Kafka 4.0 does not store the previous producer id. After a commit, the previous producer can be derived: the
-        // client must have requested the commit with the preceding epoch. After an abort it cannot. The coordinator may
-        // have aborted to fence the client, and a fenced client's request must not be accepted as a retry.
+        // Kafka 4.0 does not store the producer id and epoch from before the epoch bump. After a commit they can be
+        // derived, because the client must have requested the commit with the preceding epoch. After an abort they
+        // cannot: the coordinator may have aborted to fence the client, whose request must then not count as a retry.
         let is_commit = matches!(status, Status::Ending(end) | Status::Ended(end) if end == TransactionEnd::Committed);
         let is_bumped = value.client_transaction_version >= EPOCH_BUMPING_CLIENT && producer.epoch.0 > 0;
         let before = || TransactionalProducer { epoch: ProducerEpoch(producer.epoch.0 - 1), ..producer };

@@ -153,8 +153,8 @@ impl Transactions {
     /// Writes a transaction's next state. Starts the transaction timeout if the transaction opens, and sends the
     /// markers if it is ending.
     pub(super) fn write(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
-        // Keep the markers that are still unwritten because their topics were deleted, even if the producer id or epoch
-        // changes.
+        // Carry over the deferred markers: those that earlier transactions could not write because a topic was deleted.
+        // They are needed if the topic is undeleted, even if `next` has a new producer id or epoch.
         next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
         next.defer_markers(&self.image);
         self.schedule_deferred(ctx, id, &next);

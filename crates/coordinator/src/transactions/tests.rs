@@ -41,8 +41,8 @@ fn producer(id: i64, epoch: i16) -> TransactionalProducer {
     TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(epoch) }
 }
 
-/// A transaction with producer id 7 and epoch 3. It remembers the previous epoch, 2, unless `status` implies that the
-/// client has already used epoch 3.
+/// A transaction with producer id 7 and epoch 3. Epoch 2 is stored as the previous epoch, except in `Empty` and
+/// `Ongoing`, where the client is assumed to have used epoch 3 already.
 fn stored(status: Status) -> Transaction {
     let is_used = matches!(status, Status::Empty | Status::Ongoing);
     let has_partitions = matches!(status, Status::Ongoing | Status::Ending(_));
@@ -119,7 +119,8 @@ const MAPPING: &str = "INVALID_PRODUCER_ID_MAPPING";
 #[rustfmt::skip]
 fn the_client_that_has_the_transactional_id() {
     check(producer(7, 3), &[
-        // Columns: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort
+        // Each row is a request. Each column is the expected outcome in one transaction state: Empty, Ongoing,
+        // PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort.
         ("init",         [WRITTEN, "aborts first", WAITS, WAITS, WRITTEN, WRITTEN]),
         ("add",          [WRITTEN, AGAIN,          WAITS, WAITS, WRITTEN, WRITTEN]),
         ("verify",       [ABORT,   AGAIN,          WAITS, WAITS, ABORT,   ABORT]),

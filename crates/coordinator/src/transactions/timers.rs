@@ -47,8 +47,8 @@ impl Transactions {
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
-        // Clear the in-memory timeout and marker progress if they do not match the stored status. They can be left over
-        // after the log has rejected a record.
+        // The timeout and the marker progress are set before the corresponding record is written, so they are left over
+        // if the log rejects that record. Clear them if they do not match the stored status.
         if status != Some(Status::Ongoing) {
             activity.times_out_at = None;
         }
@@ -67,8 +67,8 @@ impl Transactions {
                     partitions: open.partitions.len(),
                 });
                 self.activity(id).times_out_at = Some(now + RETRY);
-                // Store the fenced producer id and epoch as `previous`, so that the client can recover by aborting and
-                // starting a new transaction.
+                // Abort the timed-out transaction and bump the epoch. The old producer id and epoch are stored as
+                // `previous`, so that the client, which still uses them, can abort and start a new transaction.
                 self.write(ctx, id, &mut current, open.fenced(Some(open.producer), ctx.now.wall));
                 self.resume(ctx, id, &mut current);
             }

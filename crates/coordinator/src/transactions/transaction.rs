@@ -49,7 +49,7 @@ pub struct DeferredMarkers {
     pub partitions: BTreeSet<i32>,
     pub producer: TransactionalProducer,
     pub end: TransactionEnd,
-    /// See [`Transaction::bumps_epoch`].
+    /// Whether the markers have a higher epoch than the transaction's records. See [`Transaction::bumps_epoch`].
     pub bumps_epoch: bool,
 }
 

@@ -15,7 +15,7 @@ use raftsman_protocol::messages::streams_group_describe::StreamsGroupDescribeRes
 use raftsman_protocol::{Message, Reader, Writer};
 use raftsman_types::ErrorCode;
 
-/// Creates a coordinator with a stable group `g` that has one static member, `i~1`.
+/// Creates a coordinator with a stable group `g`. Its only member is static and has the member id `i~1`.
 fn bench() -> Bench {
     let config = CoordinatorConfig { initial_rebalance_delay: Duration::ZERO, ..CoordinatorConfig::default() };
     let mut bench = Bench::new(config);

@@ -73,7 +73,7 @@ impl RenamedFiles {
         if undone.is_ok() { error } else { error.into_permanent() }
     }
 
-    /// Returns the new paths.
+    /// Returns the paths that the files were renamed to.
     pub(crate) fn into_paths(self) -> Vec<PathBuf> {
         self.0.into_iter().map(|(_, to)| to).collect()
     }
@@ -102,8 +102,8 @@ impl CleanedGroup {
 }
 
 impl Drop for CleanedGroup {
-    /// Removes the compacted segment's files if they were not swapped in. If the files may be the only copy of the
-    /// records, `Log::swap` prevents the removal by clearing `segment`.
+    /// Removes the compacted segment's files unless they have replaced the original segments. If a swap fails halfway,
+    /// these files may be the only copy of the records. `Log::swap` then clears `segment`, so that they are kept.
     fn drop(&mut self) {
         if self.segment.is_some() {
             let files = CleanedFiles { storage: &self.storage, base_offset: self.base_offset };
@@ -220,8 +220,8 @@ mod tests {
     use crate::fs::FileSystem;
     use crate::sim::MemoryFs;
 
-    /// `.deleted` files are removed by name after a delay. A file may therefore disappear after it was renamed to
-    /// `.deleted` and before that rename is undone.
+    /// `.deleted` files are removed by name after a delay. The delayed removal of an earlier segment can therefore hit
+    /// a file that was just renamed to the same `.deleted` name. That rename can then no longer be undone.
     #[test]
     fn undo_does_not_restore_a_removed_file() {
         for gone in [None, Some("log"), Some("index")] {

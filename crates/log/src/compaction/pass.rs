@@ -24,7 +24,7 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// Compaction leaves one part in this many of the free disk space for checkpoints and metadata.
+/// Compaction does not use the last 1/8 of the free disk space, which is left for checkpoints and metadata.
 const FREE_SPACE_RESERVE_DIVISOR: u64 = 8;
 
 /// Throttles a compaction and can stop it.
@@ -131,8 +131,8 @@ impl Compaction {
                     return Ok(true);
                 }
                 for record in batch.records() {
-                    // A malformed record in a batch with a valid CRC was sent that way by the client. Ignore the
-                    // batch's remaining keys. Compaction keeps the batch unchanged.
+                    // The batch's CRC is valid, so a malformed record is not disk corruption: the client sent it that
+                    // way. Skip the batch's remaining keys. Compaction keeps such a batch unchanged.
                     let Ok(record) = record else { break };
                     let Some(key) = record.key.filter(|_| record.offset >= first_dirty) else { continue };
                     if !keys.put(&key, record.offset) {

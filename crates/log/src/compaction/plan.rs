@@ -23,8 +23,8 @@ pub(crate) struct SegmentFacts {
 pub struct CompactionPlan {
     /// Everything below this offset is compacted already.
     pub first_dirty: Offset,
-    /// The exclusive end of the range to compact. The range excludes the active segment, and records that are
-    /// uncommitted, above the checkpointed recovery point, in an open transaction or younger than
+    /// The exclusive end of the range to compact. The range ends before the active segment. It also ends before any
+    /// record that is uncommitted, above the checkpointed recovery point, in an open transaction or younger than
     /// `min.compaction.lag.ms`.
     pub upto: Offset,
     pub clean_bytes: u64,

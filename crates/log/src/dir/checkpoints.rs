@@ -109,7 +109,7 @@ impl LogDirectory {
         self.write_offsets(HIGH_WATERMARKS, offsets)
     }
 
-    /// Returns the start offset of each log that does not start at its first segment's base offset.
+    /// Returns the checkpointed log start offsets. A log that starts at its first segment's base offset needs no entry.
     ///
     /// # Errors
     /// An I/O error.
@@ -126,8 +126,9 @@ impl LogDirectory {
         self.read_offsets(COMPACTED_OFFSETS)
     }
 
-    /// Writes the offset up to which each log is compacted. Call this before `Log::on_recovery_point_checkpointed`.
-    /// Otherwise, if a log was truncated, its stale entry could make newly appended records look compacted.
+    /// Writes the offset up to which each log is compacted. Call this before `Log::on_recovery_point_checkpointed`,
+    /// which makes a truncated log trust its checkpoint entries again. The log's old entry may be too high, and would
+    /// then make newly appended records look compacted.
     pub fn write_compacted_offsets(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }

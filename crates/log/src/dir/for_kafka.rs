@@ -48,9 +48,9 @@ impl LogDirectory {
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }
 
-    /// Removes Raftsman's trailer from a replica's producer snapshots, to allow a later `raftsman takeover`. Recovery
-    /// treats an offset gap before a snapshot with the trailer as a lost segment. Kafka's cleaner can leave such gaps
-    /// between segments, and does not rewrite the snapshots.
+    /// Removes Raftsman's trailer from a replica's producer snapshots before Kafka gets the directory. Kafka's cleaner
+    /// can leave offset gaps between segments, and does not rewrite the snapshots. If the trailer stayed, a later
+    /// `raftsman takeover` would assume that Raftsman wrote the log, and mistake such a gap for a lost segment.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {
@@ -107,7 +107,8 @@ impl LogDirectory {
             false if self.sync_volume() => PreviousShutdown::UncleanSynced,
             false => PreviousShutdown::Unclean,
         };
-        // The configured producer limits are unknown here, so disable the limit to preserve all producer state.
+        // Loading a log evicts the producers beyond `max_producer_ids`. The broker's configured limit is unknown here,
+        // so disable the limit to preserve all producer state.
         let config = Arc::new(LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() });
         let mut recovery_points = self.read_recovery_points()?;
         let mut log_starts = self.read_log_start_offsets()?;

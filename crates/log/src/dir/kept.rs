@@ -101,9 +101,8 @@ impl LogDirectory {
         Ok(retired)
     }
 
-    /// Immediately removes the directories of all deleted partitions, except those kept for an undelete. Returns the
-    /// paths of the kept directories. They must stay, because only current metadata can tell whether their topics have
-    /// been undeleted.
+    /// Immediately removes the directories of all deleted partitions, except those kept for an undelete, whose paths it
+    /// returns. A kept directory must stay until current metadata shows whether its topic has been undeleted.
     pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let (kept, retired): (Vec<_>, Vec<_>) =
             self.retired_partitions()?.into_iter().partition(|path| KeptPartition::of_path(path).is_some());

@@ -31,7 +31,8 @@ const MIN_SAVED_BYTES: usize = 4096;
 /// The special offset in a change log line that means that the partition's entry is removed.
 const REMOVED: Offset = -1;
 /// The fake topic and partition that identify the checksum line. The line's offset field holds the checksum as a
-/// negative number. Raftsman 0.2.0 would take a positive number for a recovery point and keep the line.
+/// negative number. Raftsman 0.2.0 would treat a positive number as a recovery point, and would keep the then outdated
+/// checksum line when it rewrites the file.
 const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
 fn checksum_line(lines: &[impl AsRef<str>]) -> String {
@@ -46,7 +47,7 @@ fn format_offsets(mut lines: Vec<String>) -> String {
     format_checkpoint(lines.into_iter())
 }
 
-/// Returns the lines of a file, checked against the checksum if there is one.
+/// Returns the lines of a checkpoint file. If the file has a checksum entry, verifies the lines against it.
 fn checked_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
     let mut lines = checkpoint_lines(path, bytes)?;
     let malformed = |reason: &str| LogError::MalformedFile { path: path.to_owned(), reason: reason.to_owned() };
@@ -227,8 +228,9 @@ impl OffsetFile {
         }
         self.change_bytes += text.len();
         file.write_all_at(text.as_bytes(), position as u64).context("write", &path)?;
-        // Use `context` instead of `sync_context`, so that a full disk is a transient error. After an error, the next
-        // `write` rewrites the checkpoint file and does not rely on this change log.
+        // A failed sync is normally a permanent error (`sync_context`), because the file's content is then unknown.
+        // Here a full disk may be treated as transient: after an error, the next `write` rewrites the checkpoint file
+        // and does not rely on this change log.
         file.sync_data().context("write out", &path)?;
         if position == 0 {
             fs.sync_directory(parent(&path)).sync_context(parent(&path))?;
@@ -238,8 +240,9 @@ impl OffsetFile {
 
     fn rewrite(&mut self, fs: &dyn FileSystem) -> Result<WrittenFile, StorageError> {
         if self.change_bytes == 0 {
-            // Remove an outdated change log before the rewrite. Its changes are tied to an earlier checkpoint file's
-            // checksum, so they would become valid again if the new file had the same content.
+            // Remove an outdated change log before rewriting the checkpoint file. Each change is valid only for a
+            // checkpoint file with a certain checksum. If the new file happened to equal that earlier file, the
+            // outdated changes would apply again.
             self.remove_change_log(fs)?;
         }
         let text = format_offsets(self.offsets.iter().map(|(name, offset)| format_entry(name, *offset)).collect());

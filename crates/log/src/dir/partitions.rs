@@ -71,8 +71,8 @@ impl LogDirectory {
 
     /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions.
     pub fn any_partition(&self) -> Result<Option<String>, DirectoryError> {
-        // Look for a partition 0 first, and list all entries only if none exists, because each listed entry costs a
-        // system call.
+        // Each listed entry costs a system call. So first list only the names that end in `-0`, and list all entries
+        // only if that finds no partition.
         let filters: [fn(&str) -> bool; 2] = [|name| name.ends_with("-0"), |_| true];
         for is_wanted in filters {
             let entries = self.fs.list_matching(&self.path, is_wanted).context("list", &self.path)?;
@@ -164,8 +164,9 @@ impl LogDirectory {
 
     pub(super) fn forget_offsets_if_there_is_space(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         match self.forget_offsets(partitions) {
-            // On a full disk, leave the stale checkpoint entries until the next checkpoint drops them. If a log with
-            // the same name is created meanwhile, its `recovery-point-cap` file overrides the stale entries.
+            // The disk is too full to remove the partitions from the checkpoint files, so leave that to the next
+            // checkpoint. The stale entries cannot harm a new log with the same name, because a new log has a
+            // `recovery-point-cap` file, which overrides them.
             Err(error) if error.is_out_of_space() => {
                 tracing::debug!("cannot remove the checkpointed offsets of partitions yet: {error}")
             }
@@ -174,8 +175,8 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Returns a path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id, but the id only
-    /// has to differ from those of existing directories.
+    /// Returns an unused path of the form `<name>.<id><suffix>`. Kafka uses a random `<id>`, but any unused value
+    /// works, so this method counts up from the topic id.
     pub(super) fn free_path(&self, name: &str, topic_id: TopicId, suffix: &str) -> Result<PathBuf, DirectoryError> {
         let mut unique = u128::from_be_bytes(topic_id.0.0);
         loop {

@@ -56,9 +56,9 @@ impl LogDirectory {
         Ok(replayed)
     }
 
-    /// Saves the journal entries of an `unmatched` partition to a separate file if its replica directory may have been
-    /// lost. A missing replica counts as lost if the recovery point checkpoint still lists it. A deleted or moved
-    /// replica would no longer be listed there.
+    /// Handles the partitions that have journal entries but no replica in this log directory (`unmatched`). If the
+    /// replica may have been lost, saves its entries to separate files. A replica counts as lost if the recovery point
+    /// checkpoint still lists it, because deleting or moving a replica removes it from there.
     fn save_unmatched(
         &self,
         content: &JournalContent,
@@ -92,8 +92,8 @@ impl LogDirectory {
         };
         let bytes = write_all(1, false)?;
         if bytes > 0 && !self.sync_volume() {
-            // The volume could not be synced, so sync each file. This requires writing the entries again, because a
-            // write error is reliably reported only to a handle opened before the write.
+            // The volume could not be synced, so sync each file. Write the entries again first: the handles of the
+            // first pass are closed, and a write error is reliably reported only to a handle opened before the write.
             write_all(self.sync_parallelism, true)?;
         }
         Ok(bytes)

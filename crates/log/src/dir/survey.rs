@@ -99,8 +99,8 @@ impl ConversionForecast {
         })
     }
 
-    /// Returns the free disk space that the conversion needs. This includes the size of the largest segment, because a
-    /// segment and its converted copy exist together during the conversion.
+    /// Returns the free disk space needed to convert legacy messages to the current format. This includes the size of
+    /// the largest segment, because a segment and its converted copy exist together during the conversion.
     pub fn needed_bytes(&self) -> u64 {
         if self.bytes == 0 { 0 } else { self.growth + self.largest_segment + CONVERSION_RESERVE_BYTES }
     }

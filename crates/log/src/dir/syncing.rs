@@ -46,7 +46,7 @@ impl LogDirectory {
     /// synced. If the volume cannot be synced as a whole, it calls `on_progress`, from any thread, after each ticket.
     pub fn begin_syncs(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         match tickets.len() {
-            // A single sync has nothing to run in parallel with.
+            // With at most one ticket there are no disk waits to overlap, so leave the work to `FlushTicket::sync`.
             0 | 1 => {}
             2..=MAX_SINGLE_SYNCS => tickets.iter().for_each(|ticket| ticket.begin()),
             _ => self.sync_together(tickets, on_progress),
@@ -62,8 +62,9 @@ impl LogDirectory {
         tickets.iter().try_for_each(|ticket| ticket.sync())
     }
 
-    /// Syncs all tickets with one volume sync. If that fails or is unsupported, syncs each log's files instead. These
-    /// syncs still report every write-back error, because the files were opened before they were written.
+    /// Syncs all tickets with one volume sync. If that fails or is unsupported, syncs each log's files instead. A
+    /// failed volume sync hides no error from these file syncs: a file handle reports every write-back failure since it
+    /// was opened, and the files were opened before they were written.
     fn sync_together(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         let written: Vec<&FlushTicket> = tickets.iter().copied().filter(|ticket| ticket.write_out()).collect();
         if written.is_empty() {

@@ -143,7 +143,8 @@ impl IsolatedFile {
     }
 }
 
-/// Reads and writes copy the caller's buffer, because a hung call may still be running after the caller has returned.
+/// Calls that run on an I/O thread use a copy of the caller's buffer. If such a call hangs, the caller returns while
+/// the call may still be using its buffer.
 impl File for IsolatedFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         if !self.is_direct.load(Ordering::Relaxed)
@@ -209,7 +210,8 @@ impl File for IsolatedFile {
     }
 
     fn begin_write_back(&self) {
-        // Ignore the error. If the disk was given up as hung (`IoThreads::abandon`), the following sync fails too.
+        // Ignore the error, because this call only starts the write-back early. If the disk was given up as hung
+        // (`IoThreads::abandon`), the sync that follows fails too.
         let _ = self.run(Unbounded, |file| {
             file.begin_write_back();
             Ok(())

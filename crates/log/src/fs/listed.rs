@@ -29,8 +29,8 @@ pub(crate) struct ListedFs {
 
 impl ListedFs {
     pub(crate) fn new(inner: Arc<dyn FileSystem>, directory: Arc<Path>, entries: Vec<DirectoryEntry>) -> ListedFs {
-        // Disable the cache if the directory has subdirectories or symbolic links. The target of a link may be missing,
-        // or may be changed through another path.
+        // Disable the cache if the directory has subdirectories or symbolic links. The listing does not show whether a
+        // link's target exists, and the target can change through another path without this wrapper noticing.
         let is_current = entries.iter().all(|entry| entry.link.is_none() && !entry.is_directory).into();
         ListedFs { inner, directory, entries, cached: Mutex::default(), is_current }
     }

@@ -284,8 +284,8 @@ pub(crate) fn read_full_at(file: &dyn File, buffer: &mut [u8], offset: u64) -> i
 /// Appends pieces to a file. After an error, truncates the file so that no part of them remains.
 pub(crate) fn write_pieces_or_truncate(file: &dyn File, pieces: &[Bytes], offset: u64) -> io::Result<()> {
     file.write_pieces_at(pieces, offset).or_else(|error| {
-        // If the truncation fails too, return `ErrorKind::Other`. The original error might be a full disk, which
-        // callers would treat as transient although the file now has a partial batch.
+        // If the truncation fails too, the file keeps a partial batch, and the write must not be retried. Return
+        // `ErrorKind::Other`, because callers would treat the original error as transient if it was a full disk.
         file.set_length(offset).map_err(|cut| {
             tracing::error!(%error, "a batch was written incompletely");
             io::Error::other(format!("an incompletely written batch could not be removed: {cut}"))

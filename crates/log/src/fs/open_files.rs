@@ -231,8 +231,8 @@ impl FileSlot {
     }
 
     fn note_unsynced(&self, is_unsynced: bool) {
-        // Fast path: the flag usually has this value already. `close_if_idle` cannot clear the flag concurrently: a
-        // caller that sets the flag holds the file handle, so the file is not idle.
+        // Fast path: skip the atomic swap if the flag already has this value. This cannot race with `close_if_idle`
+        // clearing the flag: a caller that sets the flag holds the file handle, so the file is not idle.
         if self.is_unsynced.load(Ordering::Relaxed) == is_unsynced {
             return;
         }
@@ -257,8 +257,8 @@ impl SegmentFile {
         mode: OpenMode,
     ) -> Result<Arc<dyn File>, StorageError> {
         if mode == OpenMode::Read && fs.open_files().is_none() && !self.is_open() {
-            // Do not cache a read-only handle if there is no `OpenFiles` cache, because nothing would close the handle
-            // later.
+            // Without an `OpenFiles` cache, nothing would close a stored handle later. So return a read-only handle
+            // without storing it; it is closed when the caller drops it.
             return open(fs, &path(), mode);
         }
         let slot = self.slot.get_or_init(|| Arc::new(FileSlot::new(fs.open_files().cloned())));

@@ -28,11 +28,11 @@ pub struct RealFs {
 }
 
 /// Writes of at least this size use `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If
-/// `caches_writes` is set, they stay cached instead, and their write-back starts immediately. Smaller writes are
-/// ordinary buffered writes, because an immediate write-back would write the same page to disk repeatedly.
+/// `caches_writes` is set, such writes stay cached instead. Either way, write-back starts immediately. Smaller writes
+/// are ordinary buffered writes, because immediate write-back would write the same page to disk repeatedly.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
-/// The assumed page size, used to keep the last, partly filled page of a write in the page cache. On systems with
-/// larger pages, that page is written to disk twice.
+/// The assumed page size. It locates the last, partly filled page of a write, which is kept in the page cache for the
+/// next append. If the real pages are larger, that page is written to disk twice.
 const PAGE_BYTES: u64 = 4096;
 /// The maximum number of buffers in one `pwritev` call (`IOV_MAX` on all supported systems).
 const MAX_SLICES: usize = 1024;
@@ -374,7 +374,7 @@ mod tests {
                 assert_eq!(written[OFFSET as usize..], [content(1), first.to_vec(), second.to_vec()].concat());
                 assert_eq!(asked.load(Ordering::Relaxed), 1, "{rejection:?} once for all files of the directory");
 
-                // The rejection does not disable the flag for another log directory.
+                // One log directory's rejection of `RWF_DONTCACHE` does not disable the flag for another.
                 other.open(&path, OpenMode::Create).unwrap().write_all_at(&content(4), 0).unwrap();
                 assert_eq!(other_asked.load(Ordering::Relaxed), i + 1);
                 assert_eq!(std::fs::read(&path).unwrap()[..LARGE], content(4));
@@ -398,7 +398,7 @@ mod tests {
     fn a_late_rejection_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a");
-        // The first write stores a third of the data. Later writes are interrupted, and then reject `RWF_DONTCACHE`.
+        // The first write call stores a third of the data, the second is interrupted, and later ones reject the flag.
         let calls = AtomicUsize::new(0);
         let (fs, asked) = with(move |file, slices, offset| match calls.fetch_add(1, Ordering::Relaxed) {
             0 => rustix::io::pwrite(file, &slices[0][..LARGE / 3], offset),
@@ -450,7 +450,7 @@ mod tests {
             assert!(asked.load(Ordering::Relaxed) > 0);
             assert_eq!(std::fs::read(&path).unwrap()[OFFSET as usize..], content(7));
             if fs.dont_cache.works() {
-                // Further writes, to this and other files, use the flag again.
+                // `RWF_DONTCACHE` is still enabled, so a write to another file uses the flag too.
                 let before = asked.load(Ordering::Relaxed);
                 fs.open(&place.path().join("b"), OpenMode::Create).unwrap().write_all_at(&content(8), 0).unwrap();
                 assert!(asked.load(Ordering::Relaxed) > before && fs.dont_cache.works());

@@ -130,8 +130,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Writes the buffered entries and truncates any bytes that an earlier process left after them. The file is created
-    /// even if the index is empty, so that a missing index file always means a lost file.
+    /// Writes the buffered entries, and truncates any bytes that an earlier process left after them. Creates the file
+    /// even for an empty index, so that a missing index file can only mean that the file was lost.
     pub(crate) fn seal(&mut self, storage: &LogStorage, base_offset: i64, sync: bool) -> Result<(), StorageError> {
         self.write_pending(storage, base_offset)?;
         let path = Self::path(storage, base_offset);

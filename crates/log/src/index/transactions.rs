@@ -50,7 +50,7 @@ impl AbortedTransaction {
 pub struct RawAbortedTransaction {
     /// The version of the entry's format; 0 is the only one.
     pub version: i16,
-    /// The decoded entry, valid only for version 0.
+    /// The decoded fields. They are meaningful only if `version` is 0.
     pub entry: AbortedTransaction,
 }
 

@@ -104,8 +104,8 @@ impl JournalFile {
     }
 }
 
-/// Removes a directory's journal files durably, the older file first. If a crash left only the older file, a replay
-/// would apply entries that the newer file revokes with `Entry::Forget`.
+/// Removes a directory's journal files durably, the older file first. If a crash left only the older file, recovery
+/// would replay entries that the newer file had cancelled with `Entry::Forget`.
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
     for generation in Generation::list(fs, directory)? {
         remove_if_exists(fs, &generation.path(directory))?;

@@ -27,7 +27,8 @@ const FORGET: u8 = 2;
 pub(super) enum Entry {
     /// A write of `chunks` at byte `position` of the segment with this base offset.
     Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks },
-    /// Tells the replay to skip the partition's earlier writes to segments whose base offset is less than `below`.
+    /// Cancels this partition's earlier `Write` entries for segments with a base offset less than `below`. Journal
+    /// replay skips those entries.
     Forget { at: TopicIdPartition, below: Offset },
 }
 

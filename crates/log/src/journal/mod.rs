@@ -38,8 +38,8 @@ const GROWTH: u64 = 8;
 /// A journal file is created or grown only if the free disk space is at least this multiple of its size.
 const FREE_SPACE_FACTOR: u64 = 16;
 
-/// A write-ahead log shared by all logs of a log directory; see the module documentation. Lock order: `other`,
-/// `writer`, `queue`.
+/// A write-ahead log shared by all logs of a log directory; see the module documentation. Its mutexes must be locked in
+/// this order: `other`, `writer`, `queue`.
 #[derive(Debug)]
 pub struct Journal {
     fs: Arc<dyn FileSystem>,
@@ -48,8 +48,8 @@ pub struct Journal {
     other: Mutex<Option<OtherFile>>,
     /// The active file and its write position. This lock is held during each write.
     writer: Mutex<Writer>,
-    /// The entries waiting to be written. This lock is never held during I/O, so a stalled disk blocks only the threads
-    /// that write.
+    /// The entries waiting to be written. This lock is never held during I/O, so threads can queue entries even while
+    /// the disk is stalled.
     queue: Mutex<Queue>,
 }
 
@@ -123,8 +123,8 @@ impl Journal {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
-        // The last sixteenth of the file is reserved for `Entry::Forget`, so that `Journal::forget` works on a full
-        // disk.
+        // The last sixteenth of the file is reserved for `Entry::Forget`. `Journal::forget` therefore needs no new disk
+        // space, and works even when the disk is full.
         let fits = end <= queue.capacity - queue.capacity / 16;
         if fits {
             queue.push(entry);
@@ -155,7 +155,8 @@ impl Journal {
         let frame = writer.buffer.first(frame_bytes(bytes));
         encode_frame(file.generation.salt, &entries, frame);
         if let Err(error) = file.write_durably(frame, writer.position) {
-            // Requeue the entries. The next frame includes them, and so overwrites all of the failed frame.
+            // The write failed, so requeue its entries. The next frame is written at the same position and includes
+            // them, so it is long enough to overwrite all that is left of the failed frame.
             lock(&self.queue).entries.splice(..0, entries);
             writer.failed = (!error.is_transient()).then(|| error.clone());
             return Err(error);
@@ -173,9 +174,9 @@ impl Journal {
         [&queue.current, &queue.previous].iter().any(|file| file.get(&at).is_some_and(|lowest| *lowest < below))
     }
 
-    /// Durably revokes the entries for the partition's segments with a base offset less than `below`, so that a replay
-    /// cannot overwrite newer data. Writes nothing if there are no such entries. The caller must not add entries for
-    /// the partition concurrently.
+    /// Durably cancels the journal's entries for the partition's segments whose base offset is less than `below`.
+    /// Otherwise recovery could replay these entries over newer data. Writes nothing if there are no such entries. The
+    /// caller must not add entries for the partition concurrently.
     ///
     /// # Errors
     /// As for [`Journal::commit`].

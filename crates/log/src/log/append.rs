@@ -131,8 +131,8 @@ impl Log {
     }
 
     /// Resets an empty log to the lower `start_offset`, so that it can accept a batch that begins before its log start
-    /// offset. Preserves the producer state, even after an error. A failed reset may already have cleared that state,
-    /// and the caller's retry would not restore it.
+    /// offset. A reset clears the producer state, so this method puts that state back. It does so even if the reset
+    /// fails, because the caller's retry could not recover the state.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
@@ -193,8 +193,8 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Speed does not matter here, because clients never send several batches with producer ids in one append. Check
-        // each batch against a copy of the producer state that includes the preceding batches.
+        // Check each batch against a copy of the producer state that includes the preceding batches. The cost of the
+        // copy does not matter, because clients never send several batches with producer ids in one append.
         let mut producers = self.producers.clone();
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {
@@ -210,8 +210,8 @@ impl Log {
         let mut latest = self.latest_epoch();
         for header in &checked.headers {
             let got = header.base_offset;
-            // Reject only offsets that are too low. Gaps are allowed, because the topic may have been compacted at some
-            // time. The replication stream ensures that no batch is skipped.
+            // Reject only offsets that are too low. Gaps are allowed, because compaction may have removed batches from
+            // the leader's log. Preventing skipped batches is the job of the replication stream.
             if got < expected {
                 return Err(AppendError::UnexpectedOffset { expected, got });
             }
@@ -271,9 +271,9 @@ impl Log {
     }
 
     /// Records the leader epochs that start with these batches. Call this before writing the batches, so that the epoch
-    /// file covers every batch on disk if the process is killed. An epoch that follows a compaction gap is recorded at
-    /// the start of the gap. Otherwise the previous epoch would seem to include the gap, and a follower would keep data
-    /// that it must truncate.
+    /// file covers every batch on disk if the process is killed. If compaction left an offset gap before an epoch's
+    /// first batch, the epoch is recorded at the start of the gap. Otherwise the gap would count as part of the
+    /// previous epoch, and a follower would not truncate its diverged records there.
     fn note_new_epochs(&mut self, headers: &[BatchHeader]) -> Result<(), StorageError> {
         let mut epochs = None;
         let mut expected = self.log_end_offset;
@@ -322,8 +322,8 @@ impl Log {
         let config = std::sync::Arc::clone(&self.config);
         if self.active().is_full_for(bytes, max_timestamp, last_offset, &config, now) {
             // A follower of a compacted log may receive batches after an offset gap. Start the new segment at the log
-            // end offset instead of the batch's offset, so that recovery does not mistake the gap for lost data. The
-            // exception is a gap too large for 32-bit relative offsets.
+            // end offset instead of the batch's offset, so that recovery does not mistake a gap between segments for
+            // lost data. Use the batch's offset only if the gap is too large for the index's 32-bit relative offsets.
             let end = self.log_end_offset;
             let reaches = last_offset - end <= i64::from(i32::MAX);
             self.roll(if reaches { end } else { first_offset }, now)?;

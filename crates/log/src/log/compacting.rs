@@ -164,8 +164,8 @@ impl Log {
         }
         let renamed = self.rename_into_place(&group, replaced.clone());
         if renamed.as_ref().is_err_and(|error| !error.is_transient()) {
-            // The original files may already be renamed to `.deleted`. Prevent `group` from removing the compacted
-            // files, because recovery needs them to finish the swap.
+            // The original files may already be renamed to `.deleted`, so recovery needs the compacted files to finish
+            // the swap. Dropping `group` would remove those files unless its segment is cleared.
             group.segment = None;
         }
         let retired = self.take_offline_unless_transient(renamed)?;

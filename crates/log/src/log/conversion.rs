@@ -93,7 +93,8 @@ impl Converter<'_> {
             let (batch, needed) = if let Scanned::Batch(header) = scanner.header()? {
                 let batch = scanner.batch(&header)?;
                 scanner.skip(&header);
-                // Do not split the remaining v2 batches across segments, because they share a transaction index.
+                // A batch in format 2 needs space for the whole rest of the file. The remaining batches share one
+                // transaction index, so they must all go into the same segment.
                 (batch, original.length - position)
             } else if let Some(message) = scanner.legacy_message()? {
                 let batch = message.to_batch(epoch).map_err(unconvertible)?;
@@ -120,9 +121,9 @@ impl Converter<'_> {
             && next_base > end
             && next_base - original.base_offset <= i64::from(i32::MAX)
         {
-            // Compaction has removed the segment's last messages. Append an empty batch that ends at the next segment's
-            // base offset. Otherwise recovery, which has no producer snapshot here, would mistake the gap for a lost
-            // segment.
+            // Compaction has removed the segment's last messages, so there is an offset gap before the next segment.
+            // Recovery has no producer snapshot here, and would mistake the gap for a lost segment. Close the gap with
+            // an empty batch.
             output.push(&filler_batch(next_base - 1, epoch))?;
         }
         output.replace_original()?;
@@ -150,7 +151,8 @@ impl Original {
         LogError::LegacyFormat { path: self.path.clone(), reason }
     }
 
-    /// Turns a full-disk error into `LegacyFormat`, which fails only this replica and not its whole log directory.
+    /// Turns a full-disk error into `LegacyFormat`, so that only this replica fails to open. The original error would
+    /// fail the whole log directory.
     fn explain(&self, error: LogError) -> LogError {
         if !error.is_out_of_space() {
             return error;
@@ -223,8 +225,8 @@ impl<'a> ConvertedFiles<'a> {
         self.write_buffer()?;
         let path = temporary_path(self.storage, self.base_offset);
         self.storage.fs.set_modified(&path, self.modified).context("set the time of", &path)?;
-        // A full disk can be a transient error here, because nothing relies on the temporary file yet. So use `context`
-        // instead of `sync_context`.
+        // Use `context`, because `sync_context` would make the error permanent. Nothing relies on the temporary file
+        // yet, so a sync that fails on a full disk can be treated as transient.
         self.file.sync_data().context("write out", &path)?;
         self.finished.push(self.base_offset);
         Ok(())

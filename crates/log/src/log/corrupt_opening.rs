@@ -96,9 +96,9 @@ fn add_segments(
 ) -> Result<bool, StorageError> {
     let lengths = segment_lengths(storage)?;
     let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
-    // Detect whether a whole segment is lost. Each roll writes a producer snapshot, so if this file ends cleanly at
-    // `offset` and a snapshot exists there, the next segment is lost. If this file itself is missing, the first segment
-    // is lost, and `list_segments` has found only its indexes.
+    // Detect whether a whole segment is lost. There are two cases. If this segment's file ends cleanly at `offset` and
+    // a producer snapshot exists there, the next segment is lost, because each roll writes such a snapshot. If this
+    // segment's file is missing, it was the log's first segment, and `list_segments` has found only its indexes.
     let is_lost = match lengths.get(&base_offset) {
         Some(length) => *length == position && has_snapshot(storage, offset)?,
         None => true,

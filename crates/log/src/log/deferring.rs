@@ -60,8 +60,8 @@ impl Log {
     /// # Errors
     /// The segment file cannot be opened.
     pub fn begin_early_write(&self) -> Result<Option<impl FnOnce() -> Result<(), LogError> + use<>>, LogError> {
-        // Skip the early write if too many open files are unsynced, because a written file stays open until it is
-        // synced.
+        // Writing would keep the segment file open until it is synced. If the broker already has too many such files
+        // open, leave the write to the next flush.
         if self.offline.is_some() || self.wants_files_flushed() {
             return Ok(None);
         }

@@ -43,8 +43,8 @@ impl EpochComparison {
             }
             Some(_) => {}
         }
-        // A leader epoch cannot start in the middle of a batch. If the checkpoint file says otherwise, count two
-        // contradictions, so that `corrupt` does not blame the batch for the file's error.
+        // If the checkpoint file starts an epoch in the middle of this batch, the file is wrong. Count that as two
+        // contradictions, because `corrupt` blames a batch only if there is exactly one.
         self.contradictions += if first.is_some() && first != last { 2 } else { 1 };
         let base_offset = header.base_offset;
         self.suspect.get_or_insert_with(|| {
@@ -79,7 +79,7 @@ pub(super) fn agrees_at(
             let file_epoch = |offset| stored.epoch_of(offset).is_none_or(|file_epoch| file_epoch == epoch);
             Ok(file_epoch(found.header.base_offset) && file_epoch(found.header.last_offset()))
         }
-        // Corruption is reported later, when the batch is read.
+        // If the batch is missing or corrupt, report no mismatch. Corruption is reported when the batch is read.
         Ok(None) | Err(FindError::Corrupt { .. }) => Ok(true),
         Err(FindError::Storage(error)) => Err(error),
     }

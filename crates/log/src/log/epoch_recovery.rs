@@ -7,9 +7,9 @@ use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::storage::LogStorage;
 
-/// Combines the epochs in `leader-epoch-checkpoint` (`stored`) with those of the batches that recovery scanned, which
-/// take precedence. An epoch without batches exists only in the file, and is kept. If unscanned batches contradict the
-/// file, the epochs are rebuilt from all batches.
+/// Returns the log's leader epochs. Starts from those in `leader-epoch-checkpoint` (`stored`), and corrects them with
+/// the epochs of the batches that recovery scanned. An epoch in which no batch was written appears only in the file,
+/// and is kept. If batches that recovery did not scan contradict the file, the epochs are rebuilt from all batches.
 pub(super) fn restore_epochs(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -40,9 +40,9 @@ pub(super) fn restore_epochs(
     Ok(epochs)
 }
 
-/// Rebuilds the leader epochs from the batches. Keeps the checkpoint file's epochs (`stored`) if at most one batch
-/// contradicts them, or if the batches are out of order. In both cases the corruption is probably in a batch, not in
-/// the file. It is reported when that batch is read.
+/// Rebuilds the leader epochs from the batches. Returns the checkpoint file's epochs (`stored`) instead if a corrupt
+/// batch is more likely than a corrupt file. That is the case if the batches are out of order, or if at most one batch
+/// contradicts an otherwise plausible file. The corrupt batch is reported later, when it is read.
 fn rebuild(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -62,8 +62,8 @@ fn rebuild(
             // A leader epoch cannot start in the middle of a batch, so a checkpoint file that says otherwise is wrong.
             file_is_wrong |= first.is_some() && first != last;
             contradictions += usize::from(last.is_some_and(|file_epoch| file_epoch != epoch));
-            // Start the epoch at the end of the previous batch, because batches removed by compaction may have had this
-            // epoch too.
+            // Start the epoch at the end of the previous batch instead of at this batch. Compaction may have removed
+            // batches between the two, and those may have had this epoch too.
             epochs.assign(epoch, expected.unwrap_or(header.base_offset));
             expected = Some(header.next_offset());
         })?;

@@ -81,7 +81,8 @@ impl Log {
         let Some(outcome) = ticket.outcome.into_inner() else { return Ok(self.flushed_offset) };
         self.take_offline_unless_transient(outcome)?;
         if ticket.generation != self.generation {
-            // The log was truncated after this flush began, so the files may hold new data. The next flush syncs it.
+            // The log was truncated after this flush began, so the offsets in the ticket may now hold other, unsynced
+            // records. Leave the flushed offset for the next flush to advance.
             return Ok(self.flushed_offset);
         }
         for synced in &ticket.files {
@@ -196,8 +197,8 @@ impl Log {
             self.names_changed += 1;
         }
         let path = snapshot_path(&storage, self.log_end_offset);
-        // An existing snapshot at this offset is still valid, because a truncation removes all snapshots above the new
-        // log end offset.
+        // Skip the producer snapshot if one already exists at the log end offset. It cannot be outdated, because a
+        // truncation removes all snapshots above the new log end offset.
         if self.log_end_offset > self.log_start_offset && !storage.fs.exists(&path).context("check", &path)? {
             let base_offset = self.active().base_offset;
             let seal = self.active().transactions.seal(&storage, base_offset)?;

@@ -10,7 +10,8 @@ use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
 /// The maximum number of bytes that one flush of a log writes to the journal. A larger flush syncs the segment instead.
-/// The limit also relieves an overloaded disk: flushes grow under overload, and then skip the journal's extra write.
+/// Journalled data is written twice, so the limit also helps an overloaded disk: flushes become larger under overload,
+/// and their data is then written only once.
 pub(super) const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
@@ -21,7 +22,8 @@ pub enum GroupTicket {
     Files(FlushTicket),
 }
 
-/// A pending flush through the journal. It records how far the log is durable once the journal is committed.
+/// A pending flush through the journal. Holds the offset up to which the log will be durable after the journal's
+/// commit.
 #[derive(Debug)]
 pub struct JournalTicket {
     upto: Offset,
@@ -65,8 +67,9 @@ impl Log {
         let active = self.segments.last()?;
         let position = active.durable_size();
         let bytes = active.size - position;
-        // If too many open files are unsynced, bypass the journal and sync the segment, so that its file can be closed.
-        // This is unnecessary if all new batches are still in memory (deferred), because the file has nothing to sync.
+        // A segment file with unsynced writes has to stay open. If there are too many such files, bypass the journal
+        // and sync the segment, so that its file can be closed. If the new batches are still only in memory, the file
+        // has no unsynced writes, and the journal can be used.
         let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
         if bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
@@ -103,8 +106,9 @@ impl Log {
         Ok(self.flushed_offset)
     }
 
-    /// Flushes the log and then revokes all of its journal entries, so that no replay writes to its segments. Call this
-    /// before replacing segment data. The flush ensures that no records are lost if the replacement fails.
+    /// Flushes the log and then revokes all of its journal entries, so that a journal replay after a crash cannot write
+    /// old data into its segments. Call this before replacing segment data. The flush comes first because the journal
+    /// may hold the only durable copy of some records, which must survive if the replacement fails.
     pub(super) fn leave_journal(&mut self) -> Result<(), LogError> {
         if self.journal.as_ref().is_some_and(|(journal, at)| journal.has(*at, Offset::MAX)) {
             self.flush(self.last_flush)?;

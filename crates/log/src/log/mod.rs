@@ -88,8 +88,8 @@ pub struct Log {
     epoch_file: Arc<EpochFile>,
     epoch_version: u64,
     epoch_version_durable: u64,
-    /// Whether a leader epoch without batches was added or removed since `epoch_version` last changed. The epoch file
-    /// is not updated until the next append.
+    /// Whether the epoch file is outdated, because a leader epoch that has no batches was added or removed. Such a
+    /// change does not bump `epoch_version`, and is written only with the next append or removal of records.
     empty_epoch_changed: bool,
     producers: ProducerState,
     tail: TailCache,
@@ -102,8 +102,8 @@ pub struct Log {
     /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal.
     /// Until the directory is synced, a power failure can undo the removal.
     lifted_caps: Option<(Caps, u64)>,
-    /// The recovery point in the directory's checkpoint file. A truncation below that point lowers this offset too.
-    /// Compaction does not go past this offset.
+    /// This log's recovery point as last written to the directory's checkpoint file, or lower if the log has since been
+    /// truncated below it. Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
     compacted_upto: Offset,
     /// The number of compactions started, used to reject the results of all but the latest one.
@@ -216,8 +216,8 @@ impl Log {
         self.epochs.end_offset_for(epoch, self.log_end_offset)
     }
 
-    /// Like [`end_offset_for`](Log::end_offset_for), but `None` for an epoch older than all known epochs. That epoch's
-    /// records are deleted, so its end offset is unknown.
+    /// Like [`end_offset_for`](Log::end_offset_for), but returns `None` if `epoch` is older than all known epochs. The
+    /// records of such an epoch have been deleted, so its end offset is unknown.
     pub fn known_end_offset_for(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.oldest().filter(|oldest| epoch >= *oldest).and_then(|_| self.end_offset_for(epoch))
     }

@@ -196,8 +196,8 @@ impl Log {
         loaded.recovery.converted_segments = converted;
         let has_none = loaded.segments.is_empty();
         if has_none {
-            // The log has no segments, so a crash interrupted a reset. Cap its checkpointed offsets at 0, because they
-            // describe the log before the reset.
+            // The log has no segments, which means that a crash interrupted `Log::reset_to` after it had removed them.
+            // Cap the checkpointed offsets at 0, because they describe the log before the reset.
             write_caps(&storage, Caps::default())?;
             caps = Some(Caps::default());
             loaded.segments.push(Segment::create(&storage, 0, now, &config)?);
@@ -205,7 +205,7 @@ impl Log {
         }
         let recovery = loaded.recovery;
         let log = Log::of_segments(storage, loaded, stored_epochs, recovery_point, shutdown, now)?;
-        // A log that was recreated after an interrupted reset has never been flushed, so it counts as new.
+        // A log that had no segments was recreated above and has never been flushed, so it counts as new.
         let is_new = log.is_new || (has_none && shutdown != PreviousShutdown::UncleanSynced);
         let mut log = Log { topic_id, config, caps, is_new, ..log };
         if stored_id.is_none() || log.is_new {
@@ -215,7 +215,7 @@ impl Log {
         if shutdown == PreviousShutdown::Unclean {
             log.resync_last_roll(recovery_point);
         }
-        // Cap the checkpointed high watermark, which may belong to an earlier partition of the same name.
+        // The checkpointed high watermark may be that of an earlier partition of the same name, so apply `caps` to it.
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.restore_corruption_marks(&entries)?;
         log.restore_producers(snapshots_among(&entries))?;
@@ -252,8 +252,9 @@ impl Log {
         let was_scanned = loaded.scanned_from.is_some();
         let is_unsynced = was_scanned && shutdown != PreviousShutdown::UncleanSynced;
         if is_unsynced {
-            // Make the next flush sync `leader-epoch-checkpoint` too. If a power failure dropped an epoch with a single
-            // batch from the file, recovery would consider that batch corrupt and truncate it.
+            // Make the next flush sync `leader-epoch-checkpoint` too. Otherwise a power failure could drop an epoch
+            // from the file. If that epoch has only one batch, recovery would take the batch for corrupt and truncate
+            // it.
             loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
         } else {
             // Count all segments as synced. If recovery truncated a torn tail, it has already synced that truncation.
@@ -267,7 +268,8 @@ impl Log {
             flushed_offset,
             synced_offset: flushed_offset,
             names_changed: u64::from(was_scanned),
-            // Without a recovery point the log may never have been flushed, so its parent directory needs a sync too.
+            // A log without a recovery point may never have been flushed. Treat it as new, so that the next flush also
+            // syncs its parent directory.
             is_new: is_unsynced && recovery_point <= 0,
             unsynced_side_files: loaded.side_files,
             epochs,
@@ -359,8 +361,9 @@ fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: Topic
 /// Returns the file length of each segment, by base offset. Also removes the leftovers of a crash: temporary files,
 /// `.deleted` files, and indexes without a `.log` file.
 ///
-/// An index without a log file, below the first segment, means that a segment was lost. An interrupted deletion cannot
-/// leave such an index, because deletion renames the indexes first.
+/// Fails if such an index lies below both the first segment and the recovery point, and has no `.log.deleted` file
+/// either. Its segment was then lost. An interrupted deletion cannot be the cause, because deletion renames the indexes
+/// before the `.log` file.
 fn list_segments(
     storage: &LogStorage,
     entries: &[DirectoryEntry],

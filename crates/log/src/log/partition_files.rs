@@ -67,8 +67,8 @@ pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
 pub(super) struct Caps {
     /// The highest checkpointed recovery point that is still valid.
     pub recovery_point: Offset,
-    /// The highest checkpointed log start offset that is still valid. No truncation has replaced the records below this
-    /// offset.
+    /// The highest checkpointed log start offset that may be trusted. Records from this offset on may have been
+    /// truncated and replaced since the checkpoint, so a higher log start offset could hide new records.
     pub log_start: Offset,
 }
 
@@ -214,7 +214,7 @@ impl Log {
         if let Some(caps) = self.caps {
             let removed = remove_if_exists(&*self.storage.fs, &cap_path(&self.storage));
             self.take_offline_unless_transient(removed)?;
-            // The next flush makes the removal durable.
+            // Count the removal as a directory change, so that the next flush syncs the directory and makes it durable.
             self.names_changed += 1;
             self.lifted_caps = Some((caps, self.names_changed));
             self.caps = None;

@@ -25,8 +25,8 @@ pub enum Transfer {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadData {
-    /// The batches that are pinned in the page cache. They precede `chunks`, and each has at least one record. Empty
-    /// unless the read allows zero-copy.
+    /// The first batches of a zero-copy read, as references to the page cache. They precede `chunks`, and each has at
+    /// least one record. Empty unless the read allows zero-copy.
     pub pinned: Vec<PinnedBytes>,
     /// The batches in order; each chunk has only whole batches. The first batch may begin before
     /// the requested offset.
@@ -235,7 +235,7 @@ impl Log {
                     let source = BatchError::Truncated { needed: BATCH_HEADER_BYTES, available: 0 };
                     return Err(ReadError::Corrupt { path: segment.path(storage), position: segment.size, source });
                 }
-                // Return the valid batches read so far. The next read reports the corruption.
+                // A corrupt batch follows valid ones. Return the valid batches; the next read reports the corruption.
                 Err(ReadError::Corrupt { .. }) if !reading.data.is_empty() => break,
                 outcome => return outcome.map(|_| ()),
             }
@@ -261,8 +261,8 @@ impl Log {
             return Ok(false);
         };
         let FoundBatch { mut position, header, offset_is_confirmed } = first;
-        // Stop if the batch ends after `upto`. A batch that also ends after the segment's end offset is corrupt, so let
-        // the checks below report it.
+        // Stop if the batch ends after `upto`, the read's offset limit. Do not stop if it also ends after the segment's
+        // end offset: such a batch is corrupt, and the checks below report it.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
         }
@@ -271,7 +271,7 @@ impl Log {
             wanted = wanted.max(header.size_in_bytes());
         } else if header.size_in_bytes() > wanted {
             reading.data.oversized_bytes = reading.data.is_empty().then_some(header.size_in_bytes());
-            // Return early only if the header is plausible. Otherwise the checks below look for corruption.
+            // Stop at this oversized batch, unless its header looks corrupt: the checks below then examine it.
             if offset_is_confirmed && header.size_in_bytes() as u64 <= segment.size - position {
                 return Ok(true);
             }
@@ -293,7 +293,7 @@ impl Log {
                 .map_err(|error| StorageError::new("read", &path(), error))?;
             let (good, mut problem) = check.check(&block, position)?;
             if block.len() < length && problem.is_none() {
-                // The file was truncated by another program, so the missing part is reported as corrupt.
+                // A short read means that another program has truncated the file. Report the missing part as corrupt.
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }
             let (taken, done) = reading.take(&block[..good]);
@@ -309,8 +309,8 @@ impl Log {
             if let Some(problem) = problem.filter(|_| taken == good && !done) {
                 return Err(problem);
             }
-            // The read is also complete if the block ends with a partial batch, because that batch exceeds the
-            // remaining byte limit.
+            // If the block ends with a partial batch, that batch exceeds the remaining byte limit, so the read is
+            // complete in that case too.
             if done || taken < block.len() {
                 return Ok(true);
             }
@@ -319,8 +319,8 @@ impl Log {
     }
 }
 
-/// Adds as many of the first batches in `offsets` as possible to `reading` with zero-copy. Returns the next offset and
-/// its batch, where the caller continues with an ordinary read. Returns `None` if the segment has no further batch.
+/// Adds as many leading batches of `offsets` as possible to `reading` with zero-copy. Returns the offset and batch from
+/// which the caller has to read by copying, or `None` if the segment has no further batch.
 fn find_first_to_copy(
     storage: &LogStorage,
     segment: &Segment,

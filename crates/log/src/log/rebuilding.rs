@@ -74,11 +74,11 @@ impl Log {
     }
 
     fn restore_epoch_file(&mut self) -> Result<bool, StorageError> {
-        // Skip the check if the file is known to be outdated, because the next flush rewrites it anyway.
+        // The leader epochs have changed since the file was written. The next flush rewrites it, so skip the check.
         if !self.epoch_file.has(self.epoch_version) {
             return Ok(false);
         }
-        // An epoch without batches need not be in the file.
+        // Ignore leader epochs that start at the log end. They have no batches yet, so the file may omit them.
         let with_batches = |epochs: &EpochCache| -> Vec<EpochEntry> {
             epochs.entries().iter().copied().filter(|entry| entry.start_offset < self.log_end_offset).collect()
         };

@@ -42,7 +42,8 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) clean_shutdown: bool,
     pub(super) recovery_point: Offset,
-    /// The recovery point in the directory's checkpoint file, before `recovery-point-cap` is applied.
+    /// The recovery point as stored in the log directory's checkpoint file. `recovery_point` may be lower, because the
+    /// log's own `recovery-point-cap` file limits it.
     pub(super) checkpointed: Offset,
     pub(super) now: WallTime,
     /// A progress callback, which receives the number of bytes checked since its last call.
@@ -53,15 +54,17 @@ pub(super) struct SegmentLoader<'a> {
 /// Options for preserving corrupt data when a log is opened.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Keeping<'a> {
-    /// Whether a sealed segment with corrupt or missing flushed batches is marked for repair instead of failing the
-    /// open.
+    /// Whether the log still opens if a sealed segment has corrupt or missing batches below the recovery point. If
+    /// true, the segment is marked for repair. If false, opening fails.
     pub(super) corrupt_segments: bool,
-    /// Whether a corrupt batch above the recovery point is reported as corruption instead of being truncated, because
-    /// it may have been acknowledged. A batch that looks like a torn write is truncated either way.
+    /// Whether recovery reports a corrupt batch above the recovery point as corruption, instead of truncating the log
+    /// there. Such a batch may have been acknowledged to a producer. A batch that looks like a torn write is always
+    /// truncated.
     pub(super) written_batches: bool,
     /// The quarantine directory in which recovery saves valid batches before it truncates them. Created on demand.
     pub(super) truncated_in: Option<&'a Path>,
-    /// Whether to trust the given topic id instead of reading `partition.metadata`, which the caller has just read.
+    /// Whether to skip reading the topic id from `partition.metadata`. Set if the caller has just read that file and
+    /// passes the id from it.
     pub(super) topic_id: bool,
 }
 
@@ -71,7 +74,7 @@ struct SegmentScan {
     end: WalkEnd,
     next_offset: Offset,
     epochs: Vec<(LeaderEpoch, Offset)>,
-    /// The leader epoch comparison, accumulated over this segment and the previous ones.
+    /// The comparison of batch epochs with `leader-epoch-checkpoint`, for this and all earlier scanned segments.
     epoch_comparison: EpochComparison,
     is_transactional: bool,
     has_producers: bool,
@@ -152,8 +155,9 @@ impl SegmentLoader<'_> {
         Ok(loaded)
     }
 
-    /// Returns whether a segment with this base offset may follow the loaded ones. If not, the caller removes the
-    /// segment, and usually all later segments too. Returns an error if that would remove flushed data.
+    /// Returns whether the segment at `base_offset` continues the loaded segments: it must start where they end, or
+    /// after a gap that compaction explains. If not, the caller removes the segment, and usually all later segments
+    /// too. Returns an error if that would remove flushed data.
     fn continues(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, LogError> {
         let end = loaded.log_end_offset;
         if base_offset == end || (base_offset > end && self.gap_is_from_compaction(loaded, base_offset)?) {
@@ -193,21 +197,21 @@ impl SegmentLoader<'_> {
         Ok(())
     }
 
-    /// Returns whether compaction can have left the offset gap between the newest loaded segment and the segment at
-    /// `base_offset`. Only Kafka's compaction leaves gaps between segments. A producer snapshot without Raftsman's
-    /// trailer (`seal`) shows that Kafka wrote this part of the log.
+    /// Returns whether compaction, rather than data loss, may explain the offset gap between the newest loaded segment
+    /// and the segment at `base_offset`. Only Kafka's compaction leaves gaps between segments, so Kafka must have
+    /// written this part of the log. A producer snapshot that lacks Raftsman's trailer (`seal`) shows that it did.
     fn gap_is_from_compaction(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
         if let Some(snapshot) = read_snapshot(self.storage, base_offset)? {
             return Ok(snapshot.seal.is_none());
         }
-        // An unreadable snapshot above the recovery point suggests a power failure. Assume that the same failure caused
-        // the gap, by losing the end of the previous segment.
+        // The snapshot exists but is unreadable. Above the recovery point, that suggests a power failure. Assume that
+        // the same failure lost the end of the previous segment, so the gap is not from compaction.
         if base_offset > self.recovery_point && has_snapshot(self.storage, base_offset)? {
             return Ok(false);
         }
         match loaded.segments.last() {
-            // Accept an empty segment before the gap only after a clean shutdown. Kafka's cleaner keeps segments that
-            // have become empty, but in a log that Raftsman wrote, such a segment means that records were lost.
+            // An empty segment before the gap may be one that Kafka's cleaner emptied and kept. But it may also be a
+            // segment of Raftsman's that lost its records in a crash. So blame compaction only after a clean shutdown.
             Some(last) if last.size == 0 => Ok(self.clean_shutdown),
             Some(last) => last.shows_compaction(self.storage),
             None => Ok(false),
@@ -250,7 +254,7 @@ impl SegmentLoader<'_> {
             end_is_certain: next_base.is_some(),
             next_epoch: None,
             epochs: match (self.epochs, loaded.segments.last()) {
-                // Ignore the epoch file if the last batch of the previous segment already contradicts it.
+                // Do not trust `leader-epoch-checkpoint` if the previous segment's last batch already contradicts it.
                 (Some(epochs), Some(last)) if !agrees_at(self.storage, epochs, last, base_offset - 1)? => None,
                 (epochs, _) => epochs,
             },
@@ -299,7 +303,8 @@ impl SegmentLoader<'_> {
         loaded.recovery.scanned_bytes += position;
         loaded.recovery.rebuilt_indexes += 1;
         loaded.log_end_offset = next_offset;
-        // Invalid bytes after the last batch do no harm if the next segment begins at the next offset.
+        // If the next segment begins right after this segment's last valid batch, no record is missing. Invalid bytes
+        // after that batch are then harmless.
         let whole = problem.is_none() || next_base == Some(next_offset);
         if let Some(problem) = problem {
             reject_legacy_format(self.storage, &segment.path(self.storage), position)?;
@@ -387,8 +392,8 @@ impl SegmentLoader<'_> {
                         (self.checked)(passed - std::mem::replace(&mut reported, passed));
                     }
                     if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                        // Start the epoch at the previous batch's end, because compaction may have removed the epoch's
-                        // first batches.
+                        // A new leader epoch begins. Record it as starting where the previous batch ended, not at this
+                        // batch, because compaction may have removed the epoch's first batches.
                         epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
                     }
                     expected = header.next_offset();
@@ -437,7 +442,7 @@ impl SegmentLoader<'_> {
             loaded.recovery.truncated_bytes += length;
             loaded.recovery.removed_segments += 1;
         }
-        // Set `scanned_from` even if no segment was scanned, so that the truncated log is treated as recovered.
+        // The log was truncated, so set `scanned_from` even without a scan: it tells the caller that recovery ran.
         loaded.scanned_from.get_or_insert(loaded.log_end_offset);
         Ok(())
     }

@@ -19,7 +19,8 @@ impl Log {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
         assert_eq!(bounds(self), bounds(original), "only a complete copy takes over");
-        // Revoke any journal entries that an earlier replica of this partition left in this log directory.
+        // This log directory's journal may still hold writes of an earlier replica of this partition. Revoke them, or
+        // crash recovery would replay them into this log once it has that replica's name.
         self.leave_journal()?;
         self.epochs = original.epochs.clone();
         self.epoch_version += 1;

@@ -57,7 +57,7 @@ impl Log {
         let found = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset);
         let Some(index) = found.ok().filter(|_| base_offset < self.log_end_offset) else { return Ok(None) };
         let path = self.segments[index].path(&self.storage);
-        // Recreate the segment file if it is missing, because the roll and the flush need it.
+        // Recreate the segment file if it is missing. Rolling and flushing the log, below, need the file.
         self.storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
         if index + 1 == self.segments.len() {
             let rolled = self.roll(self.log_end_offset, now);
@@ -128,8 +128,8 @@ impl Log {
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
         if !repair.restores_original() {
-            // Compact the segment again, because the fetched batches may have records that compaction had already
-            // removed here.
+            // Compact the segment again. The repair may have brought back records that compaction had already removed
+            // from this replica.
             self.compacted_upto = self.compacted_upto.min(repair.base_offset());
         }
         Ok(true)
@@ -178,8 +178,8 @@ impl Log {
         let batches = bytes::Bytes::from(read.chunks.concat());
         let offsets = match first_base(&batches) {
             Some(base_offset) => base_offset.min(from)..read.next_offset,
-            // No batch was read. Report a range without records, and end it at the next batch's base offset. Only the
-            // offsets before that batch are known to have no records.
+            // No batch was read, so report that the range has no records. That is known only up to the next batch's
+            // base offset, so end the reported range there.
             None => {
                 let next = self.read(from, 1, self.log_end_offset, true)?;
                 from..next.chunks.first().and_then(|chunk| first_base(chunk)).unwrap_or(from).min(upto)
@@ -201,8 +201,8 @@ impl Log {
         for segment in &self.segments[first..] {
             let from = segment.path(&self.storage);
             let to = directory.join(from.file_name().unwrap_or_default());
-            // Copy the segment that contains `offset` instead of linking it. The truncation shortens that file in
-            // place, which would also shorten a hard link.
+            // Copy the segment that contains `offset` instead of hard-linking it. The log is about to be truncated at
+            // `offset`, which shortens that file in place, so a hard link would lose the records too.
             if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
                 let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
                 let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;

@@ -19,7 +19,8 @@ pub struct DeletedSegments {
     pub expired: usize,
 }
 
-/// Describes a segment for [`Log::spans_from`]. Records before the requested offset do not count toward the size.
+/// One segment, as returned by [`Log::spans_from`]. Its size excludes the records before the offset that was passed to
+/// that method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentSpan {
     pub end: Offset,
@@ -155,15 +156,16 @@ impl Log {
             return Ok(false);
         }
         let mut newest = segment.newest(&self.storage)?;
-        // Use the file's modification time if the records' timestamp is in the future. Otherwise a tiered segment would
-        // stay on the local disk until then (KAFKA-20609).
+        // If a tiered segment's newest timestamp is in the future, measure its age from the file's modification time.
+        // Otherwise the segment would stay on the local disk until that future time (KAFKA-20609).
         if self.config.is_tiered && newest > now.0 {
             newest = segment.modified(&self.storage)?;
         }
         Ok(now.0.saturating_sub(newest) > self.config.retention_ms)
     }
 
-    /// Returns whether segments below the log start offset wait for [`Log::delete_segments_below_start`].
+    /// Returns whether any segment lies entirely below the log start offset. [`Log::delete_segments_below_start`]
+    /// deletes such segments.
     pub fn has_segments_below_start(&self) -> bool {
         self.segments.get(1).is_some_and(|second| second.base_offset <= self.log_start_offset)
     }
@@ -195,8 +197,8 @@ impl Log {
         outcome
     }
 
-    /// Removes an obsolete snapshot. If the removal fails on a full disk, the snapshot stays. That is harmless: its
-    /// content is still valid, and the log removes the file when it is next opened.
+    /// Removes an obsolete producer snapshot. If the disk is too full even for that, the snapshot stays. That is
+    /// harmless: its content is still valid, and the file is removed when the log is next opened.
     pub(super) fn forget_snapshot(&self, offset: Offset) -> Result<(), StorageError> {
         match remove_snapshot(&self.storage, offset) {
             Err(error) if error.is_out_of_space() => {

@@ -18,8 +18,8 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::ScrubbedFiles;
 
 const BLOCK_BYTES: usize = 64 << 10;
-/// A batch above this size is read only if a valid batch header, or the end of the file, follows it. This keeps a
-/// corrupt length field from exhausting memory.
+/// A length field above this size may be corrupt, and allocating that much could exhaust memory. Such a batch is read
+/// only if a valid batch header, or the end of the file, lies where the length says that the batch ends.
 const TRUSTED_BATCH_BYTES: usize = 16 << 20;
 
 /// A corruption check of one segment, which runs without the log's lock. Discard its result if the log was truncated or
@@ -105,7 +105,7 @@ impl SegmentScrub {
         })
     }
 
-    /// Checks the batch at the scanner's position, which may not begin below `expected`.
+    /// Checks the batch at the scanner's position. The batch's base offset must be at least `expected`.
     fn read_batch(
         &self,
         file: &dyn File,

@@ -10,10 +10,10 @@ use super::Log;
 use crate::error::{AppendError, ReadError};
 
 impl Log {
-    /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch. A
-    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. While a
-    /// restart is allowed, a batch that reuses sequence numbers counts as a duplicate only if its records match the
-    /// stored batch.
+    /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch.
+    /// Does nothing once the producer has written in the current leader epoch, `epoch`. Until then, a batch that reuses
+    /// sequence numbers may be either a retry or new data, so its records are compared with the stored batch. It counts
+    /// as a duplicate only if they match.
     ///
     /// # Errors
     /// An I/O error, or `OutOfOrderSequence` if a batch has new records but reuses a sequence number other than 0.
@@ -58,9 +58,9 @@ impl Log {
         {
             return Ok(None);
         }
-        // At sequence 0, a different timestamp means a new batch. The producer may have restarted its sequence, and
-        // appending a duplicate is better than dropping new records. At other sequences, ignore timestamps, because
-        // some clients change them in a retry.
+        // At sequence 0 the producer may have restarted its sequence, so treat a batch with a different timestamp as
+        // new: appending a duplicate is better than dropping new records. At other sequence numbers, ignore the
+        // timestamps, because some clients change them in a retry.
         let ignores_time = header.base_sequence != 0;
         if !ignores_time && !earlier.is_log_append_time() && earlier.base_timestamp != header.base_timestamp {
             return Ok(Some(false));

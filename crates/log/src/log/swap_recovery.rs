@@ -52,8 +52,8 @@ pub(super) fn finish_swaps(
         };
         let end = match ended {
             Ok(end) => end,
-            // Discard the incomplete `.swap` segment. No flushed data is lost, because the original segment still
-            // exists or was above the recovery point.
+            // Discard the incomplete `.swap` segment. No flushed data is lost: either the segment that it was to
+            // replace still exists, or its offsets are above the recovery point (not known to be flushed).
             Err(problem) if logs.contains_key(&base_offset) || base_offset >= recovery_point => {
                 tracing::warn!(log = %storage.directory.display(), base_offset, %problem.reason, "removing an incomplete compacted segment");
                 continue;
@@ -114,7 +114,8 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
             end = header.next_offset();
             Ok(ControlFlow::Continue(()))
         })?;
-        // Skip over legacy (v0 and v1) messages. They are valid here, and are converted after the swap.
+        // The scan stops at a legacy (v0 or v1) message. Skip it and continue: such messages are valid in a `.swap`
+        // file, and are converted after the swap.
         let Some(message) = scanner.legacy_message()? else { break walked };
         end = message.offset.saturating_add(1);
         scanner.advance(message.size_in_bytes);
@@ -129,9 +130,9 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     })
 }
 
-/// Checks that a `.swap` segment is complete: the next segment must begin at its end offset, because compaction
-/// replaces only whole sealed segments. A gap is accepted only if Kafka's cleaner may have left it, that is, if no
-/// producer snapshot written by Raftsman follows the gap.
+/// Checks that a `.swap` segment is complete. Compaction replaces only whole sealed segments, so the next segment must
+/// begin at its `end` offset. Kafka's cleaner can leave a gap there, however. A gap is therefore accepted unless the
+/// next segment has a producer snapshot that Raftsman wrote.
 fn ends_where_another_begins(
     storage: &LogStorage,
     end: Offset,

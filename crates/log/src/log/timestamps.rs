@@ -286,8 +286,8 @@ impl TimestampLookup {
             };
             let position = scanner.position();
             let corrupt = |source| ReadError::Corrupt { path: path.clone(), position, source };
-            // Check the CRC of every batch, even one that `visit` will skip, because a corrupt timestamp could cause a
-            // wrong skip.
+            // Check the CRC even if `visit` will skip the batch because of its timestamp. That timestamp may be
+            // corrupt, and the batch may hold the wanted record.
             let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(corrupt)?;
             batch.check_crc().map_err(corrupt)?;
             if let Some(found) = visit(&batch).map_err(corrupt)? {

@@ -22,8 +22,8 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
 use crate::storage::LogStorage;
 
-/// The maximum number of producers in the snapshot that a leader sends to a follower (see [`Log::producers_below`]).
-/// The limit keeps the snapshot within one network frame.
+/// The maximum number of producers whose state a leader sends to a follower that will never receive their batches (see
+/// [`Log::producers_below`]). The limit keeps that state within one network frame.
 const MAX_TRANSFERRED_PRODUCERS: usize = 1000;
 
 /// Returns the index entry of a transaction that has just been completed, if it was aborted.
@@ -108,8 +108,8 @@ impl Log {
 
     /// Returns whether a marker at or after `offset` may have ended the producer's transaction. If so, appending a
     /// delayed batch of that transaction could start a hanging transaction. With `bumps_epoch` (`transaction.version`
-    /// 2), each marker bumps the producer epoch, which fences delayed batches. The result is then false for any
-    /// producer that the log knows.
+    /// 2), the result is false for any producer that the log knows: each marker bumps the producer epoch, so the epoch
+    /// check already rejects delayed batches.
     pub fn may_have_ended(&self, producer_id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         self.producers.may_have_ended(producer_id, offset, bumps_epoch)
     }
@@ -164,8 +164,9 @@ impl Log {
         self.producers.active()
     }
 
-    /// Encodes a snapshot of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers with batches below `offset`. It is
-    /// sent to a replica that starts at `offset` and so never receives those batches.
+    /// Encodes the state of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers that have batches below `offset`.
+    /// The leader sends it to a follower whose log starts at `offset`, because that follower never receives those
+    /// batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
         let producers = self.producers.below(offset, MAX_TRANSFERRED_PRODUCERS);
         if producers.len() == 0 {
@@ -198,8 +199,8 @@ impl Log {
         Ok(self.snapshot_producers()?)
     }
 
-    /// Writes a producer snapshot at the start offset of an empty log. Without it, a restart would lose the producer
-    /// state, because the log has no batches to replay.
+    /// Writes a producer snapshot for a log that has producer state but no batches. The snapshot is at the log start
+    /// offset. Without it, a restart would lose the producer state, because there are no batches to rebuild it from.
     pub(super) fn snapshot_producers(&mut self) -> Result<(), StorageError> {
         if self.producers.len() == 0 {
             return Ok(());
@@ -217,8 +218,8 @@ impl Log {
     }
 
     /// Retries writing a producer snapshot whose first write hit a transient error. This runs at the start of a flush,
-    /// which then syncs the file. If the retry fails too, the flush fails, because a log that restarted without the
-    /// snapshot would accept duplicates.
+    /// which then syncs the file. If the retry fails too, the flush fails: after a restart without the snapshot, the
+    /// log could not detect duplicate batches from those producers.
     pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
         let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
         let path = snapshot_path(&self.storage, *offset);
@@ -229,9 +230,9 @@ impl Log {
         Ok(())
     }
 
-    /// Marks a segment's transaction index for rebuilding if it does not match the checksum in the producer snapshot at
-    /// the segment's end. The index is also rebuilt if the segment ends at the recovery point and that snapshot is
-    /// missing, because a power failure right after the roll may have lost both files.
+    /// Marks the transaction indexes that must be rebuilt. The producer snapshot at a segment's end has a checksum of
+    /// the segment's index, and a mismatch causes a rebuild. So does a missing snapshot, if the segment ends at the
+    /// recovery point: a power failure right after the roll may have lost both the snapshot and the index.
     fn check_transaction_indexes(&mut self) -> Result<(), StorageError> {
         let count = self.segments.len();
         for i in 0..count {
@@ -259,7 +260,8 @@ impl Log {
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
-            // Use `is_without_producers` only once. Recovery sets the flag, and a later append could make it wrong.
+            // Recovery sets `is_without_producers` if it found no batch with a producer id, so the segment needs no
+            // replay. Clear the flag now, because a later append may add such a batch.
             let is_without_producers = std::mem::take(&mut self.segments[i].is_without_producers);
             if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
@@ -272,7 +274,8 @@ impl Log {
                 self.segments[i].transactions = TransactionIndex::of(aborted);
                 match bases.get(i + 1) {
                     Some(end) => self.seal_found_transactions(i, *end)?,
-                    // Remove the outdated snapshot. Closing the log writes a new one.
+                    // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
+                    // index, so remove it. Closing the log writes a new one.
                     None => remove_snapshot(&self.storage, self.log_end_offset)?,
                 }
             }
@@ -280,9 +283,9 @@ impl Log {
         Ok(())
     }
 
-    /// Corrects transactions that are open in the snapshot at `snapshot_at`, but whose first batch no longer exists.
-    /// The start of such a transaction moves to the producer's next batch. If the producer has no later batch,
-    /// compaction has removed the marker too, and the transaction is closed.
+    /// Corrects transactions that the producer snapshot at offset `snapshot_at` lists as open, but whose first batch
+    /// compaction has since removed. Such a transaction now starts at the producer's next batch. If the producer has no
+    /// later batch, compaction has removed the marker too, so the transaction is closed.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
             // Skip the correction if the log has corrupt segments. A transaction's first batch may then be missing
@@ -325,8 +328,9 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        // Write no snapshot if compaction has left an offset gap after the segment. If a gap is followed by a snapshot
-        // that Raftsman wrote, recovery concludes that a segment was lost.
+        // Write no producer snapshot if Kafka's compaction has left an offset gap after the segment. Raftsman's
+        // compaction leaves no such gaps, so if a snapshot by Raftsman followed the gap, recovery would conclude that a
+        // segment was lost.
         if !segment.is_before_gap {
             let seal = segment.transactions.seal(&self.storage, base_offset)?;
             write_snapshot(&self.storage, end, &self.producers, seal)?;
@@ -336,9 +340,9 @@ impl Log {
         Ok(())
     }
 
-    /// Updates the snapshot at the end of a segment with the current length and CRC of the segment's index of aborted
-    /// transactions. Snapshots written by Kafka are left unchanged, so that recovery still accepts a compaction gap
-    /// before them.
+    /// Updates the producer snapshot at the end of a segment with the current length and CRC of the segment's index of
+    /// aborted transactions. A snapshot that Kafka wrote is left unchanged. Recovery accepts an offset gap before such
+    /// a snapshot as the result of Kafka's compaction, but would not if Raftsman rewrote the snapshot.
     pub(super) fn reseal_transactions(&mut self, segment_base: Offset, end: Offset) -> Result<(), StorageError> {
         let Ok(i) = self.segments.binary_search_by_key(&segment_base, |segment| segment.base_offset) else {
             return Ok(());

@@ -39,8 +39,8 @@ impl Log {
         // The new log end offset is below `offset` if `offset` was inside a batch. Truncate the epochs at the lower of
         // the two offsets.
         self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
-        // Write the epoch file only if records were removed. After a leader restarts, this method is called for all of
-        // its partitions in turn, and most of them lose no records, so a write for each would be wasted.
+        // Write the epoch file only if records were removed. When a leader restarts, its followers call this method for
+        // each of its partitions in turn. Most of them lose no records, so a write for each would be wasted.
         if removes_records {
             self.epoch_version += u64::from(std::mem::take(&mut self.empty_epoch_changed));
             self.write_epochs_or_later()?;
@@ -62,8 +62,8 @@ impl Log {
         self.write_epochs_or_later()?;
         if self.is_new {
             match self.flush(self.last_flush) {
-                // Ignore a transient error. Everything but the leader epochs is already durable, and the epochs are
-                // written when the first appended records are flushed.
+                // Ignore a transient error of this flush. The reset is already durable except for the leader epochs,
+                // which are written when the first appended records are flushed.
                 Err(error) if error.is_transient() => {}
                 flushed => {
                     flushed?;
@@ -73,9 +73,9 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the epoch file after a truncation, and ignores a transient error. Stale epochs in the file do no harm,
-    /// because the next append rewrites the file first. If a power failure comes before that, the replica compares its
-    /// epochs with the leader's after the restart, and truncates the stale epochs again.
+    /// Writes `leader-epoch-checkpoint` after a truncation, and ignores a transient error. The file then still lists
+    /// the truncated epochs, which does no harm, because the next append rewrites the file first. If the power fails
+    /// before that append, the restarted replica compares its epochs with the leader's and truncates them again.
     fn write_epochs_or_later(&mut self) -> Result<(), StorageError> {
         match self.write_epochs() {
             Err(error) if error.is_transient() => {
@@ -139,8 +139,8 @@ impl Log {
         let position = found.as_ref().map_or(segment.size, |found| found.position);
         let new_end = match found.map(|found| found.header.base_offset) {
             Some(base_offset) if base_offset <= offset => base_offset,
-            // The offset is in a gap left by compaction. End the log before the gap, because a later log end offset
-            // could not be recovered from the segment.
+            // `offset` is in a gap left by compaction, so end the log after the last batch before the gap. A restart
+            // derives the log end offset from the last batch, and could not restore one inside the gap.
             _ => segment
                 .end_before(&storage, &*file, position)
                 .map_err(|error| unreadable(error.into(), segment, &storage))?
@@ -155,14 +155,15 @@ impl Log {
         self.flushed_offset = self.flushed_offset.min(new_end);
         self.synced_offset = self.synced_offset.min(new_end);
         self.forget_compaction_past(new_end);
-        // This lowers the log start only if the log started within the removed batch.
+        // A whole batch is removed even if the log start offset is inside it. Keep the start from exceeding the new
+        // end.
         self.log_start_offset = self.log_start_offset.min(new_end);
         self.tail.truncate(new_end);
         Ok(())
     }
 
-    /// Removes the newest segments until `kept` are left, one at a time. Returns whether any were
-    /// removed. If the first removal fails for lack of space, nothing has changed.
+    /// Removes segments one at a time, newest first, until `kept` are left. Returns whether any were removed. If the
+    /// first removal fails for lack of disk space, the log is unchanged. An error after that is permanent.
     fn remove_newest(&mut self, kept: usize) -> Result<bool, StorageError> {
         let mut removed_any = false;
         while let Some(newest) = self.segments.last().filter(|_| self.segments.len() > kept) {
@@ -202,8 +203,8 @@ impl Log {
         if any { self.storage.sync_directory() } else { Ok(()) }
     }
 
-    /// Durably writes the `recovery-point-cap` file, which holds upper bounds for this log's checkpointed offsets. An
-    /// existing bound is never raised: the checkpoint files still predate the truncation that set that bound.
+    /// Durably writes the `recovery-point-cap` file, which holds upper bounds for this log's checkpointed offsets. If
+    /// an earlier truncation has set a lower bound, that bound is kept, because no checkpoint has been written since.
     fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
         let recovery_point = self.caps.map_or(recovery_point, |earlier| earlier.recovery_point.min(recovery_point));
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
@@ -225,8 +226,8 @@ impl Log {
     fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         if start_offset < self.log_start_offset {
-            // Lower the log start limit in `recovery-point-cap`. Otherwise a restart would restore the old, higher log
-            // start offset from the checkpoint and hide records of the new log.
+            // The log restarts below its old log start offset, so lower the bound in `recovery-point-cap`. Otherwise a
+            // broker restart would restore the old offset from the checkpoint and hide the new records below it.
             storage.sync_directory()?;
             self.cap_checkpoints(0, start_offset)?;
         }

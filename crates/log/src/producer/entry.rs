@@ -90,8 +90,8 @@ impl ProducerEntry {
     pub(crate) fn append(&mut self, header: &BatchHeader, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);
         if header.base_sequence == 0 && self.last_sequence() != i32::MAX {
-            // The producer has restarted at sequence 0, and the leader has accepted that. Forget the batches from
-            // before the restart.
+            // The producer's sequence numbers start again at 0 without having wrapped around, and the leader has
+            // accepted that. Forget the earlier batches, so that new batches are not mistaken for their duplicates.
             self.batches.clear();
         }
         if header.base_sequence != NO_SEQUENCE {

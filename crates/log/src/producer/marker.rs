@@ -34,8 +34,8 @@ impl ProducerState {
         let Some(entry) = self.get(producer_id) else { return Ok(()) };
         let current = entry.epoch.0;
         let got = producer_epoch.0;
-        // With `bumps_epoch`, records in the marker's own epoch belong to the next transaction. If there are any, the
-        // marker is stale and must not end that transaction.
+        // With `bumps_epoch`, a marker has the epoch of the producer's next transaction. If the log already has records
+        // in that epoch, the next transaction has begun. The marker is then stale and must not end it.
         let is_late = bumps_epoch && got == current && (entry.transaction_start >= 0 || !entry.batches.is_empty());
         if got < current || is_late {
             return Err(AppendError::InvalidProducerEpoch { producer_id, current, got });

@@ -59,9 +59,9 @@ impl ProducerState {
         ProducerState { producers, open, forgotten_marker: -1, unreplicated: Default::default() }
     }
 
-    /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. Producers
-    /// are evicted in the order of their last offsets. A producer without batches has no such offset, so it uses that
-    /// of the preceding entry.
+    /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. Eviction
+    /// needs to know which producers were active least recently, and ranks them by their last offsets. A producer
+    /// without batches has no last offset, so it gets the rank of the preceding entry.
     pub(crate) fn from_batches(entries: impl Iterator<Item = (ProducerId, ProducerEntry)>) -> ProducerState {
         let mut producers: HashMap<ProducerId, ProducerEntry> = HashMap::new();
         let mut active_at = -1;
@@ -90,8 +90,8 @@ impl ProducerState {
     pub(crate) fn below(&self, offset: Offset, limit: usize) -> ProducerState {
         let earlier = |(id, entry): (ProducerId, &ProducerEntry)| {
             let batches: Vec<_> = entry.batches.iter().filter(|batch| batch.last_offset < offset).copied().collect();
-            // Also include a producer that has no batches because a marker bumped its epoch. Its entry is needed to
-            // fence older epochs.
+            // A marker that bumps the producer's epoch leaves the producer without batches. Keep such a producer too,
+            // because its entry is needed to reject batches with an older epoch.
             let is_fenced =
                 entry.batches.is_empty() && entry.transaction_start < 0 && (0..offset).contains(&entry.last_marker);
             let is_earlier = is_fenced || !batches.is_empty();
@@ -172,8 +172,9 @@ impl ProducerState {
         Ok(SequenceCheck::Next)
     }
 
-    /// Records an appended batch. `control` is the record of a control batch; the producer's idle
-    /// time counts from `seen_at` (ms since 1970). Returns the transaction that the batch ends.
+    /// Updates the producer's state for an appended batch. `control` is the control record, if the batch has one.
+    /// `seen_at` (ms since 1970) becomes the producer's last activity. If the batch is a marker that ends a
+    /// transaction, returns that transaction.
     pub(crate) fn append(
         &mut self,
         header: &BatchHeader,
@@ -185,8 +186,8 @@ impl ProducerState {
         }
         let entry =
             self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::new(header.producer_epoch));
-        // Ignore a batch with an older producer epoch. Only a follower can receive such a batch, from a log that was
-        // written before the producer was fenced.
+        // A batch with an older producer epoch does not change the state. A leader rejects such a batch, but a follower
+        // has to append whatever its leader's log contains.
         if header.producer_epoch < entry.epoch {
             return None;
         }
@@ -239,10 +240,12 @@ impl ProducerState {
         self.producers.get(&id).is_some_and(|entry| entry.transaction_start >= 0 && entry.epoch == epoch)
     }
 
-    /// Whether a marker at or after `offset` may have ended the producer's transaction. See `Log::may_have_ended`.
+    /// Whether a transaction marker at or after `offset` may have ended the producer's transaction. `bumps_epoch` is
+    /// whether every marker bumps the producer epoch. See `Log::may_have_ended`.
     pub(crate) fn may_have_ended(&self, id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         match self.producers.get(&id) {
-            // A marker would have bumped the producer epoch, so the epoch check already rejects a delayed batch.
+            // Each marker bumps the producer epoch here. A batch that arrives after its transaction's marker therefore
+            // fails the epoch check, and needs no further check.
             Some(_) if bumps_epoch => false,
             Some(entry) => entry.last_marker >= offset,
             None => self.forgotten_marker >= offset,
@@ -278,8 +281,8 @@ impl ProducerState {
     }
 
     /// Forgets producers that were idle for `expiration_ms`, then evicts the least recently active producers in excess
-    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. If a
-    /// producer's `seen_at` is in the future (as `NOT_SEEN` is, after a restart), its idle time starts at `now`.
+    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. A
+    /// `seen_at` in the future is reset to `now`. That includes `NOT_SEEN`, the value of producers restored from disk.
     pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64, limit: usize) {
         let forgotten_marker = &mut self.forgotten_marker;
         self.producers.retain(|_, entry| {

@@ -3,7 +3,7 @@ use std::collections::VecDeque;
 use raftsman_types::Offset;
 
 /// The maximum number of transactions that are tracked individually. Further transactions are merged into the last
-/// entry, which holds back the last stable offset a little longer than necessary.
+/// entry. The last stable offset then cannot pass that entry's first offset until all merged markers are replicated.
 const MAX_ENTRIES: usize = 4096;
 
 /// Completed transactions whose marker is not yet below the high watermark. They still hold back the last stable

@@ -33,7 +33,7 @@ pub fn salvage(
         let Some(segment) = SegmentBytes::open(fs, &path, offsets, None)? else { continue };
         let mut batches = Vec::new();
         let mut covered = None::<Range<Offset>>;
-        // The end position in the file and the next offset of the previous valid batch.
+        // Where the previous valid batch ended: the file position and the offset that follow it.
         let mut previous = None::<(u64, Offset)>;
         segment.visit_valid(|position, header, bytes| {
             let adjacent_end = previous.filter(|(end, _)| *end == position).map(|(_, offset)| offset);
@@ -79,9 +79,9 @@ pub fn last_salvageable_batch(
     Ok(last)
 }
 
-/// Quarantines data that recovery is about to truncate, because it may have been acknowledged after the last
-/// checkpoint. Copies the segment, or its bytes from position `cut_at` on, into `directory`. Does nothing if those
-/// bytes contain no complete batch.
+/// Saves data that log recovery is about to truncate, because it may include records that were acknowledged after the
+/// last checkpoint. Copies the segment, or its bytes from position `cut_at` on, into the quarantine `directory`. Does
+/// nothing if those bytes contain no complete batch.
 pub(crate) fn keep_truncated(
     storage: &LogStorage,
     directory: Option<&Path>,
@@ -116,7 +116,8 @@ pub(crate) fn keep_truncated(
     };
     match keep() {
         Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),
-        // Continue without the quarantine copy. Otherwise the log could never be opened on a full disk.
+        // The copy failed for a temporary reason, such as a full disk. Continue without it, because the log could
+        // otherwise never be opened on a full disk.
         Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
         Err(error) => return Err(error),
     }

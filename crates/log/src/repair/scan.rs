@@ -27,9 +27,9 @@ pub(super) const CRC_POSITION: usize = 17;
 pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
-    /// The first offset that may not have been flushed. In the unflushed part of a file, a crash can leave stale disk
-    /// blocks that look like batches. A batch found there after corrupt bytes is therefore accepted only if it begins
-    /// at the offset where the corrupt batches end.
+    /// The first offset that may not have been flushed. From here on, a crash can leave stale disk blocks that look
+    /// like batches. In this part of the file, a batch that follows corrupt bytes is therefore accepted only if its
+    /// base offset continues the offsets of the corrupt batches.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.
@@ -70,8 +70,9 @@ impl<'a> SegmentBytes<'a> {
         let mut expected = self.offsets.start;
         let mut is_searching = false;
         let mut valid_end = position;
-        // Two estimates of the offset at which the current run of invalid batches ends: one from their
-        // `last_offset_delta` and one from their `record_count`. Both are kept because either field may be corrupt.
+        // While invalid batches are being skipped, `claimed` holds two estimates of the next valid batch's base offset.
+        // One adds up the skipped batches' `last_offset_delta`, the other their `record_count`. Either field may be
+        // corrupt.
         let mut claimed = None::<[Offset; 2]>;
         while scanner.position() < self.length {
             if let Scanned::Batch(header) = scanner.header()? {
@@ -123,8 +124,8 @@ impl<'a> SegmentBytes<'a> {
         }
         let bytes = self.read(position..self.length)?;
         let corrected = corrected_header(&bytes);
-        // A flushed batch cannot be a torn write, so an implausible length means that the length field is
-        // corrupt. Skipping by that length could miss intact batches.
+        // The stored length is implausible. In flushed data, a torn write cannot explain that, so the length field is
+        // corrupt. Use only a corrected length there, because skipping by the stored one could miss intact batches.
         if corrected.is_some() || expected < self.unflushed_from {
             return Ok(corrected);
         }
@@ -158,8 +159,9 @@ impl<'a> SegmentBytes<'a> {
         Ok(!matches!(self.header_after(position, header)?, Scanned::Bad(_)))
     }
 
-    /// Returns the batch at the scanner's position, if it is valid. The CRC does not cover the base offset, so a batch
-    /// after an offset gap must also not overlap the next batch. The leader epoch is checked against `epochs`.
+    /// Returns the batch at the scanner's position if its CRC, offsets and leader epoch (according to `epochs`) are
+    /// valid. The CRC does not cover the base offset, so an offset gap before the batch may be corruption. After a gap,
+    /// the batch is therefore accepted only if it does not overlap the next batch.
     fn validate(
         &self,
         scanner: &mut BatchScanner<'_>,

@@ -37,8 +37,8 @@ pub(crate) struct RepairTarget {
     pub(crate) compacted_upto: Offset,
     pub(crate) is_compacted: bool,
     pub(crate) is_incomplete: bool,
-    /// Whether an offset gap between the segment's last batch and the next segment is legitimate, and not a loss of
-    /// data.
+    /// Whether the log is known to skip offsets between this segment's last batch and the next segment. If so, the
+    /// repair does not treat those offsets as lost data.
     pub(crate) is_before_gap: bool,
     pub(crate) index_interval_bytes: u64,
     pub(crate) epochs: EpochCache,
@@ -140,7 +140,8 @@ impl SegmentRepair {
         Ok(is_corrupt)
     }
 
-    /// Creates or removes the empty marker file that makes the next startup report the segment as corrupt again.
+    /// Creates an empty marker file if `is_corrupt` is set, and otherwise removes it. The marker lets the next startup
+    /// know that the segment is corrupt, so that the segment is reported for repair again.
     pub(crate) fn mark(&self, is_corrupt: bool) {
         let storage = &self.target.storage;
         let path = storage.directory.join(format!("{:020}{CORRUPT_SUFFIX}", self.base_offset()));
@@ -222,9 +223,9 @@ impl SegmentRepair {
         Some((expected, records))
     }
 
-    /// Returns whether the fetched batches are known to equal the batches that were lost. They can differ because
-    /// replicas compact independently. The other replica may have removed a tombstone that this log still needs, or
-    /// kept a record whose tombstone this log has removed.
+    /// Returns whether the batches fetched from another replica are known to equal the batches that this log lost. The
+    /// two can differ because replicas compact independently. The other replica may have removed a tombstone that this
+    /// log still needs, or kept a record whose tombstone this log has removed.
     pub fn restores_original(&self) -> bool {
         let target = &self.target;
         !target.is_compacted

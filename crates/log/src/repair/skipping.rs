@@ -38,9 +38,9 @@ struct Commit {
 }
 
 impl SegmentRepair {
-    /// Gives up on the missing records, which leaves offset gaps. Lost transaction markers are recreated. Otherwise
-    /// rebuilding the producer state would leave a transaction open, or give it the outcome of its producer's next
-    /// transaction.
+    /// Gives up on the missing records, which leaves offset gaps. Recreates lost transaction markers: without its
+    /// marker, a transaction would stay open when the producer state is rebuilt, or take the outcome of its producer's
+    /// next transaction.
     ///
     /// # Errors
     /// Fails on an I/O error.

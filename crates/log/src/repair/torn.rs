@@ -47,7 +47,8 @@ pub(crate) fn written_end(
     let Some(header) = segment.invalid_header(position, offset)? else { return Ok(None) };
     let batch = segment.read(position..position + header.size_in_bytes() as u64)?;
     let is_corrupt = batch.len() == header.size_in_bytes() && is_corrupt(&batch, &header, position, offset, is_sealed);
-    // Use the smaller of the record count and the offset range, because either field may be corrupt.
+    // The header gives the number of records twice, as a count and as an offset range. Either may be corrupt, so use
+    // the smaller.
     let records = header.record_count.min(header.last_offset_delta.saturating_add(1)).max(1);
     Ok(is_corrupt.then_some(offset + Offset::from(records)))
 }
@@ -58,7 +59,8 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     let first_length = SECTOR_BYTES - (position % SECTOR_BYTES as u64) as usize;
     let (first, rest) = bytes.split_at(first_length.min(bytes.len()));
-    // Zeros in the first sector may just be the high bytes of the batch's base offset.
+    // The first sector may hold only the first few bytes of the batch. Those are the high bytes of the base offset, so
+    // they can be zero in a batch that was written.
     let lacks_first = is_zero(first) && !offset.to_be_bytes().starts_with(first);
     lacks_first || rest.chunks(SECTOR_BYTES).any(is_zero)
 }

@@ -79,8 +79,8 @@ impl SegmentRepair {
         }
         let Range { start, end } = self.target.offsets;
         if !self.target.is_before_gap && self.parts.last().map_or(start, |last| last.offsets.end) < end {
-            // Append an empty batch at the last offset, because a gap before the next segment would look like
-            // a lost segment.
+            // The repaired batches end before the next segment begins. Append an empty batch at this segment's last
+            // offset, because the gap would otherwise look like a lost segment.
             let last = self.with_offset_and_epoch(&filler_batch(0, LeaderEpoch::NONE), end - 1, end - 1);
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;

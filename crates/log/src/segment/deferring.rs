@@ -67,8 +67,8 @@ impl Segment {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }
 
-    /// Returns whether to write the deferred appends now, ahead of the next flush. Returns true once more than `bytes`
-    /// bytes have accumulated. Only bytes that are not durable, and were appended after the last true result, count.
+    /// Returns whether to write the deferred appends to the file now, ahead of the next flush. That is the case once
+    /// more than `bytes` bytes have been appended since this method last returned true. Durable bytes do not count.
     pub(crate) fn request_write(&mut self, bytes: u64) -> bool {
         let from = self.durable_size();
         self.pending.as_mut().is_some_and(|pending| pending.request_write(from, bytes))

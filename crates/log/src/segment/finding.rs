@@ -16,7 +16,8 @@ use crate::storage::LogStorage;
 pub(crate) struct FoundBatch {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
-    /// Whether the previous batch or an index entry confirms this batch's offset. If not, the batch follows a gap.
+    /// Whether the previous batch or an index entry confirms this batch's offset, which the CRC does not cover. If
+    /// neither does, there is a gap in the offsets before this batch.
     pub(crate) offset_is_confirmed: bool,
 }
 
@@ -61,10 +62,10 @@ impl Segment {
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// Checks whether compaction or corrupt base offsets caused the offset gap before `found`. `found` is the result of
-    /// looking up `offset`. Reports corruption only if the offset index disagrees with `found` and the offsets in the
-    /// rest of the segment are out of order. If those offsets are in order, the index is wrong and the batches are
-    /// valid.
+    /// Called when a lookup of `offset` has returned the batch `found`, which follows a gap in the offsets. Compaction
+    /// leaves such gaps, but so does a corrupt base offset. Reports corruption only if the offset index disagrees with
+    /// `found` and the offsets in the rest of the segment are out of order. If those offsets are in order, the batches
+    /// are valid and the index is wrong.
     pub(crate) fn check_gap(
         &self,
         storage: &LogStorage,
@@ -144,7 +145,8 @@ impl Segment {
         let floor = self.floor(storage, offset)?;
         let found = self.find_from(file, &path, floor, offset);
         let Some((from, _)) = floor else { return found };
-        // Detect a wrong index entry. A correct entry points to a batch that ends at or before `offset`.
+        // Detect a wrong index entry, which may have started the scan too late. A correct entry points to a batch that
+        // ends at or before `offset`.
         let misled = match &found {
             Ok(Some(found)) => found.position == from && found.header.last_offset() > offset,
             Ok(None) => true,
@@ -211,7 +213,8 @@ impl Segment {
         if let Some((_, last_offset)) = floor
             && scanner.seek_indexed(last_offset)?.is_none()
         {
-            // The index entry does not match. Rescan from its position, so that the loop below reports the error.
+            // No batch matches the index entry. Scan again from the entry's position, so that the loop below finds and
+            // reports any corrupt batch there.
             scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
         }
         let mut expected = self.base_offset;

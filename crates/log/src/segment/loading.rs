@@ -90,12 +90,12 @@ impl Segment {
         Ok(())
     }
 
-    /// Whether the newest time index entry is consistent with `indexed`, the last batch in the offset index.
-    /// The entry's timestamp must not be lower than the batch's.
+    /// Whether the time index is as up to date as the offset index. `newest` is the last entry of the time index, and
+    /// `indexed` is the last batch in the offset index. The entry's timestamp must not be lower than the batch's.
     fn is_covered_by(&self, newest: Option<&TimeEntry>, indexed: &BatchHeader) -> bool {
         match newest {
             Some(time) => indexed.record_count == 0 || indexed.max_timestamp <= time.timestamp,
-            // Messages of format 0 have no timestamps.
+            // An empty time index is correct only if the batches have no timestamps, as in message format 0.
             None => [self.first_timestamp, indexed.max_timestamp] == [NO_TIMESTAMP; 2],
         }
     }

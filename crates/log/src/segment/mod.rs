@@ -216,7 +216,7 @@ impl Segment {
         self.size + bytes > limits.segment_bytes.min(i32::MAX as u64)
             || self.has_span(max_timestamp, self.lifetime_ms(limits), now)
             || full(self.offset_index.len(), OffsetEntry::BYTES)
-            // Sealing the segment adds one last entry.
+            // Leave space for the last time index entry, which is added when the segment is sealed.
             || full(self.time_index.len() + 1, TimeEntry::BYTES)
             || last_offset - self.base_offset > i64::from(i32::MAX)
     }
@@ -361,8 +361,8 @@ impl Segment {
             self.max_timestamp = time.timestamp;
             self.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
         }
-        // Rescan the batches to restore `max_timestamp`. Start at the last remaining time index entry, because after
-        // the truncation the time index may end earlier than the offset index.
+        // Rescan the remaining batches to restore `max_timestamp`. Start at the last time index entry rather than the
+        // last offset index entry, which may lie after the batch with the largest timestamp.
         let from = match self.time_index.last() {
             Some(time) => self.checked_floor_position(storage, base_offset + i64::from(time.relative_offset))?,
             None => 0,
@@ -392,14 +392,15 @@ impl Segment {
     /// Returns the segment file for writing, and marks it as unsynced.
     pub(crate) fn file_to_write(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         let file = self.file(storage)?;
-        // Marking the file as unsynced before the caller writes is safe, because the returned handle keeps the file
-        // open until the write.
+        // The file is marked as unsynced before the caller writes. It cannot be synced and closed in between, which
+        // would clear the mark, because the returned handle keeps it open.
         self.file.mark_unsynced();
         file.cache_writes(self.caches_writes);
         Ok(file)
     }
 
-    /// Returns a read-only view of the segment file that includes the deferred writes. Use it for one read only.
+    /// Returns a read-only view of the segment file that includes the appends not yet written to the file. Use it for
+    /// one read only.
     pub(crate) fn reader(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         Ok(Arc::new(self.borrowed_reader(storage)?.into_owned()))
     }

@@ -54,7 +54,7 @@ struct WriteState {
 
 impl SharedWriteState {
     fn lock(&self) -> MutexGuard<'_, WriteState> {
-        // A poisoned lock is safe to use, because the fields are set only after the operation that they describe.
+        // Ignore poisoning. Each field is updated only after its I/O has finished, so a panic leaves the state valid.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -151,8 +151,9 @@ impl PendingWrites {
         granted
     }
 
-    /// Returns whether to write the deferred appends now, ahead of the next flush. That is the case if they end more
-    /// than `bytes` past both file positions, `from` and `self.requested`. If so, moves `self.requested` to their end.
+    /// Returns whether enough deferred appends have accumulated to write them now, ahead of the next flush. That is the
+    /// case if they end more than `bytes` past both `from` and the end of the last requested write (`self.requested`).
+    /// If so, records their end as requested.
     pub(crate) fn request_write(&mut self, from: u64, bytes: u64) -> bool {
         let end = self.start + self.bytes;
         let is_due = end > self.requested.max(from) + bytes;
@@ -180,8 +181,9 @@ impl PendingWrites {
         }
     }
 
-    /// Writes the deferred bytes below `upto`, truncates the file at `upto` if `cut` is set, and stops running flushes
-    /// from writing. After success the caller must drop `self`, which discards the bytes from `upto` on.
+    /// Writes the deferred bytes below the file position `upto`, and truncates the file there if `cut` is set. Flushes
+    /// that are already running will not write afterwards. After success the caller must drop `self`, which discards
+    /// the deferred bytes from `upto` on.
     pub(crate) fn write_deferred(&self, file: &dyn File, upto: u64, cut: bool) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
         let mut pieces = self.all();
@@ -247,7 +249,8 @@ impl File for SegmentReader<'_> {
             return self.file.read_at(buffer, offset);
         }
         if let Some(before) = self.start.checked_sub(offset).filter(|before| *before > 0) {
-            // Read the file only up to `start`. A running flush may still be writing the bytes after that position.
+            // Read the file only up to `start`, where the appends buffered in memory begin. A running flush may still
+            // be writing those appends to the file, so they are read from memory.
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }

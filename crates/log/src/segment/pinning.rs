@@ -12,8 +12,8 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, MIN_PINNED_BYTES, PinnedBatches, ZeroCopyFile, with_descriptor_retry};
 use crate::storage::LogStorage;
 
-/// The maximum number of bytes pinned in one step. Pinning in steps lets a read pin its first batches even if the whole
-/// read exceeds the memory budget for pipes.
+/// The maximum number of bytes that a zero-copy read pins in one step. Pinned pages are held in pipes, which have a
+/// memory budget. With small steps, a read that exceeds the budget can still pin its first batches.
 const MAX_PINNED_BYTES: usize = 4 << 20;
 
 impl Segment {
@@ -38,22 +38,22 @@ impl Segment {
         file.mark_verified(position, &[batches.slice(..length)]);
     }
 
-    /// Call this before truncating at `position`. Protects the cached pages that zero-copy fetch responses still
-    /// reference from being changed by the truncation.
+    /// Call this before truncating the file at `position`. Zero-copy fetch responses that are still being sent refer to
+    /// the file's pages in the page cache. This keeps the truncation from changing those pages.
     pub(super) fn protect_pinned(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         if position >= *self.pinned_end.get_mut() {
             return Ok(());
         }
         let file = self.file_to_write(storage)?;
-        // No flush may write to the page at `position` while `detach_page` runs.
+        // Pause the deferred writes, so that no flush writes to the page at `position` while `detach_page` runs.
         let _paused = self.pending.as_ref().map(PendingWrites::pause);
         with_descriptor_retry(storage.fs.open_files(), || file.detach_page(position))
             .context("truncate", &self.path(storage))
     }
 
-    /// Closes the file, unless enough of its batches are verified to allow a zero-copy read. Such a file stays open,
-    /// because closing it would lose track of which batches are verified. It may still be closed to stay within the
-    /// limit on open files.
+    /// Closes the segment's file, unless it is ready for zero-copy reads. Such reads need batches whose CRCs were
+    /// verified earlier, and closing the file would forget which batches those are. A file that stays open here may
+    /// still be closed to respect the limit on open files.
     pub(crate) fn close_cold_file(&mut self) {
         let file = self.file.if_open();
         if !file.is_some_and(|file| file.zero_copy().is_some_and(ZeroCopyFile::has_verified_batches)) {

@@ -9,8 +9,8 @@ use crate::fs::{File, OpenMode, read_full_at};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry};
 use crate::storage::LogStorage;
 
-/// A snapshot of a segment's files for scrubbing. The files are opened again by name, to detect a file that
-/// was removed while the log still has it open.
+/// A segment's files, opened for scrubbing. They are opened again by name instead of through the log's handles, which
+/// would keep working even if a file had been removed.
 #[derive(Debug)]
 pub(crate) struct ScrubbedFiles {
     /// A reader of the `.log` file and its deferred writes, or `None` if the file is missing.

@@ -17,7 +17,7 @@ pub(super) struct FsState {
     pub(super) inodes: HashMap<u64, Inode>,
     next_inode: u64,
     pub(super) plan: Option<FaultPlan>,
-    /// Whether the last planned fault has happened.
+    /// Whether the fault of the most recently injected `FaultPlan` has been triggered.
     pub(super) struck: bool,
     pub(super) powerless: bool,
     /// The number of simulated crashes and kills so far. A handle is valid only while this number is the same as when

@@ -28,7 +28,8 @@ impl FailedWriteBacks {
         ReportedFailures(AtomicU64::new(self.reported))
     }
 
-    /// Returns an error if there are failures that the handle with the counter `known` has not reported yet.
+    /// Returns the result of a sync through one handle: an I/O error if a write-back has failed that the handle has not
+    /// reported yet. `known` is the handle's count of reported failures, and is brought up to date.
     pub(super) fn report(&mut self, known: &ReportedFailures) -> io::Result<()> {
         self.reported = self.count;
         if known.0.swap(self.count, Ordering::Relaxed) < self.count { Err(Errno::IO.into()) } else { Ok(()) }

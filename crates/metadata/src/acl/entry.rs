@@ -97,7 +97,7 @@ impl Hosts {
         if host == WILDCARD {
             return Hosts::All;
         }
-        // Java prints link-local addresses with their interface, as in `fe80::1%eth0`.
+        // Ignore an interface suffix, as in `fe80::1%eth0`. Java adds that suffix when it prints a link-local address.
         let address = host.split('%').next().and_then(|address| address.parse::<IpAddr>().ok());
         let network = address.map(|address| address.to_canonical().into()).or_else(|| host.parse().ok());
         network.map_or(Hosts::None, Hosts::Network)

@@ -65,8 +65,8 @@ impl BrokerRegistration {
         self.listeners.iter().find(|l| &*l.name == name)
     }
 
-    /// Whether `directory` is one of the broker's online log directories. `DirectoryId::ZERO` (not assigned yet) counts
-    /// as online only if the broker has no offline directory.
+    /// Whether `directory` is one of the broker's online log directories. A replica with `DirectoryId::ZERO` (not
+    /// assigned yet) could be in any directory, so `ZERO` counts as online only if the broker has no offline directory.
     pub fn reaches(&self, directory: DirectoryId) -> bool {
         let is_anywhere = directory == DirectoryId::ZERO && self.offline_directories.is_empty();
         is_anywhere || self.directories.contains(&directory)

@@ -8,8 +8,9 @@ use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, Remot
 /// A deleted topic that can still be undeleted. Brokers keep the files of its replicas until it expires.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeletedTopic {
-    /// The topic's state when it was deleted. A broker that later loses its replica of a partition is removed from that
-    /// partition's leader, ISR and ELR (see [`holders`](PartitionImage::holders)).
+    /// The topic's state when it was deleted. If a broker later loses the files of a replica, it is removed from that
+    /// partition's leader, ISR and ELR here, so that an undelete does not rely on it (see
+    /// [`holders`](PartitionImage::holders)).
     pub topic: Arc<TopicImage>,
     pub settings: Arc<Settings>,
     pub remote_logs: OrdMap<i32, Arc<RemoteLog>>,

@@ -44,8 +44,8 @@ pub struct Demotion {
     pub slowness: Slowness,
     /// How long the broker has to work normally before the demotion ends.
     pub quiet_period_ms: u32,
-    /// Whether the demoted broker may temporarily stay in its partitions' ISRs, because another broker is about to
-    /// stop.
+    /// Whether the demoted broker may temporarily stay in its partitions' ISRs. Set while another broker is about to
+    /// stop, because the ISRs could become too small without both brokers.
     pub stays_in_sync: bool,
 }
 

@@ -16,8 +16,8 @@ pub struct Activation {
     pub controller: BrokerId,
     /// The controller epoch, which is the `MetadataImage::version` that the activation created.
     pub epoch: u64,
-    /// The time of the activation, which distinguishes activations with the same epoch. It is `None` below
-    /// `raftsman.metadata.version` 4.
+    /// When the controller became active. An epoch can be reused after the metadata is restored from a backup, and the
+    /// time tells such activations apart. `None` below `raftsman.metadata.version` 4.
     pub time: Option<WallTime>,
 }
 

@@ -92,8 +92,8 @@ pub struct Mirror {
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// Each partition's start position and the offsets of its last rewind, by partition index. The list is empty unless
-    /// the mirror has a start position or was rewound.
+    /// For each partition, by index, the offset at which copying starts and the offsets of the last rewind (see
+    /// [`MirrorOffsets`]). Empty if the mirror has no start position and was never rewound.
     pub offsets: Vec<MirrorOffsets>,
     /// The position at which copying ended in each partition. In the state `Adopting` and during a rewind, this is
     /// instead the position at which each partition's log must end.
@@ -120,18 +120,18 @@ pub struct MirrorEnd {
 pub struct MirrorOffsets {
     /// The source's records below this offset are not copied.
     pub start: Offset,
-    /// Applies to a reversed link, whose source topic was originally created as a mirror of this topic. This is the
-    /// offset at which that mirror began. The source never had the records below this offset, so this cluster keeps
-    /// them until the source's log start offset passes it.
+    /// Used only by a reversed link, whose source topic was originally created as a mirror of this topic. This is the
+    /// offset at which that earlier mirror began copying. The source never had the records below this offset, so this
+    /// cluster keeps them until the source's log start offset passes this offset.
     pub source_start: Offset,
     /// A rewind reuses the local log only if the log starts at or below this offset. Otherwise the rewind copies the
     /// whole partition again. A value of -1 always forces a full copy.
     pub needed_from: Offset,
     /// The offset up to which both clusters had the same records before the rewind.
     pub common_end: Offset,
-    /// The log end before the rewind.
+    /// The log end offset of the partition before it was rewound.
     pub old_end: Offset,
-    /// The log end after the rewind.
+    /// The log end offset of the partition after it was rewound.
     pub new_end: Offset,
 }
 
@@ -155,7 +155,7 @@ impl DeletedMirror {
         }
     }
 
-    /// See [`Mirror::has_source`].
+    /// Whether `topic_id` may be the source topic that this mirror copied. See [`Mirror::has_source`].
     pub fn has_source(&self, topic_id: TopicId) -> bool {
         may_be_same_topic(self.source_topic_id, topic_id)
     }

@@ -9,13 +9,14 @@ pub struct KafkaOrigin {
     pub kraft_version: i16,
     /// The last epoch of Kafka's metadata log.
     pub quorum_epoch: i32,
-    /// The version of the first metadata image after the takeover. It is above every broker epoch that Kafka assigned.
+    /// The version of the first metadata image after the migration from Kafka. It is above every broker epoch that
+    /// Kafka assigned.
     pub first_version: u64,
 }
 
 impl KafkaOrigin {
     /// Whether the broker's registration was imported from Kafka, meaning that the broker has not registered since the
-    /// takeover.
+    /// migration.
     pub fn is_source_of(&self, broker: &BrokerRegistration) -> bool {
         u64::try_from(broker.broker_epoch.0).is_ok_and(|epoch| epoch < self.first_version)
     }

@@ -21,7 +21,7 @@ pub struct RemoteLog {
     /// The version of this summary. It starts at 1 and increases with each [`RemoteLogChange::Replace`].
     pub version: u64,
     pub usage: RemoteLogUse,
-    /// Records below this offset are deleted. `start` may be above `end`.
+    /// Records below this offset are deleted. `start` is above `end` if records were deleted before their upload.
     pub start: Offset,
     /// The offset after the last uploaded record.
     pub end: Offset,
@@ -67,8 +67,8 @@ pub enum RemoteLogChange {
 }
 
 impl RemoteLogChange {
-    /// Returns the remote log that results from this change, or `None` if the change does not apply to `current`. The
-    /// start offset never decreases while a log stays tiered.
+    /// Applies this change to `current`. Returns `None` if the change does not apply, and `Some(None)` if the partition
+    /// has no remote log afterwards. The start offset never decreases while a log stays tiered.
     pub fn applied_to(&self, current: Option<&RemoteLog>) -> Option<Option<RemoteLog>> {
         let tiered = current.filter(|current| current.usage == RemoteLogUse::Tiered);
         match self {

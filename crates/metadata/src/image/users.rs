@@ -38,7 +38,7 @@ impl DelegationToken {
 }
 
 /// All delegation tokens, keyed by the digest of their HMAC. SASL authentication identifies a token by its ID, and
-/// admin requests by its HMAC. The digest can be derived from either, so one map serves both.
+/// admin requests identify it by its HMAC. The HMAC is computed from the ID, so one map serves both lookups.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct DelegationTokens {
     by_digest: OrdMap<TokenDigest, Arc<DelegationToken>>,

@@ -29,7 +29,8 @@ impl MetadataImage {
         }
         let defaults = names.iter().filter_map(|name| Some((name, ConfigKey::of_node(name)?.default?)));
         defaults.for_each(|(name, value)| push(name, value, ConfigSource::DefaultConfig));
-        // Callers treat the first layer as the value of `name`, so drop the fallback settings that precede it.
+        // Callers treat the first layer as the value of `name`. Drop the layers before the first one for `name` itself,
+        // because they hold the values of fallback settings, possibly in another unit.
         let own = layers.iter().position(|layer| *layer.name == *name).unwrap_or(layers.len());
         layers.split_off(own)
     }

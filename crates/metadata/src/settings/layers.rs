@@ -53,8 +53,8 @@ pub struct ResolvedConfig {
 }
 
 impl ResolvedConfig {
-    /// Returns the value converted to the unit of the topic setting. A default retention of 0, which earlier releases
-    /// accepted, is treated as unlimited.
+    /// Returns the value in the unit of the topic setting, for example `log.retention.hours` in milliseconds. Earlier
+    /// releases accepted 0 as a broker's default retention time. Such a value is returned as unlimited.
     pub fn topic_value(&self) -> Arc<str> {
         if retention::check_default(&self.name, &self.value).is_err() {
             return retention::UNLIMITED.into();
@@ -190,8 +190,8 @@ impl MetadataImage {
     ) -> Result<(), InvalidConfig> {
         self.check_delivery_delay(topic, settings, file)?;
         SchemaValidation::check_together(settings)?;
-        // Brokers of releases before `raftsman.metadata.version` 1 would accept these settings but not validate
-        // schemas. So require level 1, at which such brokers cannot register.
+        // A broker whose release predates `raftsman.metadata.version` 1 would ignore the schema validation settings and
+        // accept any record. So require level 1, which keeps such brokers from registering.
         if SchemaValidation::of(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
             return Err(InvalidConfig::Conflict(format!(
                 "Brokers of earlier releases do not validate schemas. Upgrade all nodes, then run: kafka-features \
@@ -212,8 +212,9 @@ impl MetadataImage {
         settings.get(key.name).cloned().unwrap_or_else(|| in_force(&self.inherited_layers(key, broker, file)))
     }
 
-    /// Checks that the default local retention does not exceed the default total retention. The time limit and the size
-    /// limit are each checked only if `is_changed` is true for one of their broker settings.
+    /// Checks that the default local retention does not exceed the default total retention, both by time and by size.
+    /// `is_changed` tells whether a broker setting is being changed. Each of the two checks is skipped if none of its
+    /// settings is.
     ///
     /// # Errors
     /// The local retention is larger.
@@ -252,7 +253,8 @@ impl MetadataImage {
         file: &StaticSettings,
     ) -> (TopicConfig, Option<InvalidConfig>) {
         let layers = |key: &ConfigKey| self.topic_setting_layers(topic, key, Some(broker), file);
-        // Check `delivery.delay.ms` again here, because the controller cannot see this broker's server.properties.
+        // The controller has checked `delivery.delay.ms` against the topic's other settings. Check it again, because
+        // the topic may inherit values from this broker's server.properties, which the controller cannot see.
         let check_delay = |config: TopicConfig| config.check_delay(topic).map(|()| config);
         let error = match self.topic_config(topic, Some(broker), file).and_then(check_delay) {
             Ok(config) => {
@@ -270,7 +272,8 @@ impl MetadataImage {
         };
         let valid = TopicConfig::from_values(|key| match in_force(&layers(key)) {
             value if key.kind.allows(&value) => value,
-            // Treat an invalid value as true, because disabling tiered storage would delete the remote records.
+            // Other invalid values fall back to their defaults, but an invalid `remote.storage.enable` counts as true.
+            // Disabling tiered storage would delete the topic's records in object storage.
             _ if key.name == topic::REMOTE_STORAGE_ENABLE.name() => "true".into(),
             _ => key.default.unwrap_or_default().into(),
         });

@@ -22,7 +22,8 @@ pub struct RetentionConflict {
 }
 
 impl RetentionConflict {
-    /// Finds a conflict among the layers of `retention.ms`, which are ordered from most to least specific.
+    /// Returns a conflict if the most specific retention setting is not the one with the finest unit. `layers` holds
+    /// the values of `retention.ms` and its synonyms, ordered from the most to the least specific configuration layer.
     pub(super) fn among(layers: &[ResolvedConfig]) -> Option<RetentionConflict> {
         let synonyms = topic::RETENTION_MS.key().synonyms;
         let rank = |layer: &&ResolvedConfig| synonyms.iter().position(|synonym| synonym.name == &*layer.name);

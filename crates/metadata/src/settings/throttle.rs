@@ -11,7 +11,7 @@ pub enum ThrottledSide {
 }
 
 impl ThrottledSide {
-    /// The broker setting that limits this side, in bytes per second.
+    /// The broker setting that limits the replication rate of this side (leader or follower), in bytes per second.
     pub fn rate(self) -> Setting<i64> {
         match self {
             ThrottledSide::Leader => node::LEADER_REPLICATION_THROTTLED_RATE,
@@ -19,7 +19,7 @@ impl ThrottledSide {
         }
     }
 
-    /// The topic setting that lists the throttled replicas of this side.
+    /// The topic setting that lists the replicas to throttle on this side (leader or follower).
     pub fn replicas(self) -> Setting<ThrottledReplicas, OfTopic> {
         match self {
             ThrottledSide::Leader => topic::LEADER_REPLICATION_THROTTLED_REPLICAS,

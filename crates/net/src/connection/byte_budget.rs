@@ -26,7 +26,7 @@ impl ByteBudget {
         })
     }
 
-    /// Whether the budget is exhausted. Only one [`Charge`] at a time may then grow.
+    /// Whether the budget is exhausted. While it is, only one [`Charge`] at a time may grow, to complete its frame.
     pub(crate) fn is_spent(&self) -> bool {
         self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit
     }

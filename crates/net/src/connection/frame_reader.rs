@@ -65,19 +65,19 @@ pub(crate) struct FrameReader {
     takes_http2: bool,
 }
 
-/// Progress of a frame that is being received.
+/// How fast the current frame is arriving, which is tracked to time out slow senders.
 #[derive(Debug, Clone, Copy)]
 struct Pace {
     began: Instant,
-    /// When the frame's timeout was last restarted. `bytes` is how much had been received by then.
+    /// When the frame's timeout was last restarted. The field `bytes` holds how much of the frame had arrived by then.
     at: Instant,
     bytes: usize,
 }
 
 impl FrameReader {
-    /// Creates a reader. `takes_http2` means that the listener also serves gRPC. The reader then returns
-    /// [`FrameError::Http2Preface`] only once the whole preface has arrived. A client that stalls within the preface is
-    /// therefore still subject to `first_request_timeout`.
+    /// Creates a reader. `takes_http2` means that the listener also serves gRPC. The reader then waits for the whole
+    /// HTTP/2 preface before it returns [`FrameError::Http2Preface`], which hands the connection to gRPC. This way,
+    /// `first_request_timeout` still applies to a client that stalls within the preface.
     pub(crate) fn new(budget: &std::sync::Arc<ByteBudget>, max_frame: usize, takes_http2: bool) -> FrameReader {
         let charge = budget.charge();
         FrameReader {
@@ -98,7 +98,8 @@ impl FrameReader {
         self.max_frame = max_frame;
     }
 
-    /// Treats the next bytes as the start of the connection, so that the client may switch to HTTP/2.
+    /// Treats the next bytes as the start of the connection. Called once a client has authenticated, so that it can
+    /// switch to HTTP/2 by sending the preface.
     pub(crate) fn begin_again(&mut self) {
         self.first = true;
     }
@@ -160,8 +161,9 @@ impl FrameReader {
                 return false;
             }
             if whole == Some(target) && received <= MAX_TRUSTED_BYTES {
-                // Allocate the exact size, because `BytesMut::reserve` may double the capacity. With that much unused
-                // space in the buffer, the partition log would copy a produced batch instead of keeping the buffer.
+                // Allocate the exact size, because `BytesMut::reserve` may double the capacity. The partition log keeps
+                // a produced batch in its request buffer only if little of the buffer is unused, and otherwise copies
+                // the batch.
                 let mut exact = BytesMut::with_capacity(target);
                 exact.extend_from_slice(&self.buffer);
                 self.buffer = exact;
@@ -354,7 +356,7 @@ mod tests {
         let deadline = |reader: &FrameReader, spent| reader.deadline(Duration::from_secs(30), spent).unwrap();
         let (slow, fast) = (deadline(&reader, false), deadline(&reader, true));
         assert!(slow <= Instant::now() + Duration::from_secs(30));
-        // With an exhausted budget, the timeout is ten seconds plus one second per MiB received.
+        // With the memory budget exhausted, the timeout is a third of the 30 s plus 1 s for each of the 8 MiB received.
         assert!(fast <= Instant::now() + Duration::from_secs(18), "what is there by now counts by its size");
         feed(&mut reader, &[1; 1000]);
         assert_eq!(deadline(&reader, false), slow, "a little more earns nothing");

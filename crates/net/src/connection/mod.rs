@@ -43,7 +43,8 @@ const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may leave its pending responses unread before it is disconnected. Applies only while the request
 /// or response memory budget is exhausted.
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
-/// How often a connection with buffered data checks for an exhausted memory budget, which shortens its timeouts.
+/// How often a connection with buffered data checks whether the request or response memory budget is exhausted. The
+/// connection's timeouts are shorter in that case.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
 /// How long a connection in a slot reserved for brokers may take to start HTTP/2 or to send its first request.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
@@ -217,8 +218,8 @@ impl Connection {
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
-        // Read from the socket only once all buffered frames are dispatched. Otherwise an EOF would discard those
-        // frames.
+        // If there is still space for requests, `take_frames` has dispatched all buffered frames. Only then may the
+        // socket be read below, because a read that finds EOF would discard any frames that are still buffered.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(reply) = self.pipeline.pop_complete() {
@@ -322,7 +323,8 @@ impl Connection {
                 return Ok(());
             }
             Step::Respond(response) => self.pipeline.push(Dispatched::from_frame(response), charge),
-            // Delay the error response, not only the close, because clients retry as soon as they get the response.
+            // Authentication failed. Delay the error response as well as the close, to slow down repeated attempts:
+            // clients retry as soon as they get the response.
             Step::Reject(Some(response), close) => {
                 self.pipeline.push(Dispatched::from_frame(response).after(self.identity.failure_delay()), charge);
                 self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
@@ -338,8 +340,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Updates the frame size limits. Frames must be small before authentication, and in a slot reserved for brokers
-    /// until the peer has sent a broker's client ID.
+    /// Updates the limits on the size of incoming frames. Only small frames are accepted before authentication. The
+    /// same applies to a connection that occupies a slot reserved for brokers, until it has sent a broker's client ID.
     fn limit_frames(&mut self) {
         let limits = self.identity.frame_limits();
         let is_proven = !self.admission.brokers_only || self.is_from_broker;
@@ -467,7 +469,8 @@ impl Connection {
         if !self.output.is_empty() && (spent || self.shared.responses.is_exhausted()) {
             at_latest(self.last_progress + STALLED_WHEN_SPENT, End::Stalled);
         }
-        // Receive timeouts do not apply while the server has paused reading.
+        // The remaining timeouts limit how long the client takes to send. They do not apply while the server has paused
+        // reading.
         if self.paused.is_some() {
             return earliest;
         }

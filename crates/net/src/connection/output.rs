@@ -50,9 +50,9 @@ impl Output {
         self.length == 0 && !self.needs_flush
     }
 
-    /// Whether the socket's send buffer has shrunk since the last call, which means that the client is reading.
-    /// Successful writes are too rare to show a slow client's progress: a socket becomes writable only after a third of
-    /// its buffer has drained.
+    /// Whether the socket's send buffer has shrunk since the last call, which means that the client is reading. Waiting
+    /// for a successful write would not show a slow client's progress in time, because a full socket becomes writable
+    /// only after a third of its buffer has drained.
     pub(crate) fn has_drained(&mut self, socket: &mut Stream) -> bool {
         let before = std::mem::replace(&mut self.unacknowledged, socket.unacknowledged_bytes());
         self.unacknowledged < before

@@ -158,7 +158,7 @@ async fn exchange(request: RequestBuilder, max_bytes: usize) -> Result<(StatusCo
     Ok((response.status(), body.into()))
 }
 
-/// A DNS resolver for reqwest that keeps slow lookups off the runtime's blocking threads.
+/// A DNS resolver that makes reqwest use `DIALER`, so that slow lookups do not occupy the runtime's blocking threads.
 struct Resolver;
 
 impl Resolve for Resolver {
@@ -181,7 +181,7 @@ impl From<reqwest::Error> for HttpError {
 
 fn explain_tls(error: &(dyn Error + 'static)) -> Option<String> {
     match error.downcast_ref::<io::Error>() {
-        // Use `get_ref`, because `source` would skip the error that an `io::Error` wraps.
+        // Get the error inside an `io::Error` with `get_ref`. `source` would skip it and return that error's own cause.
         Some(error) => explain_io(error, Side::Client).or_else(|| explain_tls(error.get_ref()?)),
         None => explain_tls(error.source()?),
     }

@@ -34,7 +34,8 @@ pub struct ProviderTimeouts {
     pub read_timeout: Duration,
     /// The initial backoff between attempts at startup, which doubles after each attempt.
     pub backoff: Duration,
-    /// The total time for which requests are retried at startup. Despite the name, it is not the limit of one backoff.
+    /// How long a failing request to the OAuth provider is retried at startup, in total. Despite the name, this does
+    /// not limit a single backoff.
     pub max_backoff: Duration,
 }
 

@@ -17,7 +17,7 @@ const REPLACED_AFTER: f64 = 0.8;
 const WAIT_IF_VALID: Duration = Duration::from_secs(1);
 /// The minimum time between two token requests. Nodes reconnect many times a second while a peer is down.
 const REQUEST_PAUSE: Duration = Duration::from_secs(1);
-/// If a server rejects a token, the token is refreshed at this age, instead of near its expiry.
+/// A token that a server has rejected is refreshed as soon as it is this old, instead of near its expiry.
 const KEPT_IF_REJECTED: Duration = Duration::from_secs(10);
 
 /// Where a client's tokens come from.

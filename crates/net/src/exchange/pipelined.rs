@@ -144,8 +144,8 @@ impl<W: AsyncWrite + Unpin + Send> Sender<W> {
     async fn write_all(mut self, mut frames: mpsc::Receiver<Outgoing>, mut renewal: impl Renewal) {
         while let Some(outgoing) = frames.recv().await {
             if let Err(error) = renewal.renew_if_due(&mut self).await {
-                // Debug level is enough. The caller reconnects, and if the error persists, it is reported when the new
-                // connection authenticates.
+                // Log the failed re-authentication only at debug level. The caller reconnects, and a persistent error
+                // is reported when the new connection authenticates.
                 tracing::debug!("a session was not renewed: {error}");
                 return;
             }

@@ -28,8 +28,8 @@ struct Limits {
     for_known: usize,
     /// The limit for each unknown address.
     per_address: usize,
-    /// The connection limit for the address of a broker or controller. It is higher than `per_address`, because all
-    /// nodes may run on one host.
+    /// The connection limit for each IP address that belongs to a broker or controller. It is higher than
+    /// `per_address`, because all nodes may run on one host.
     per_known_address: usize,
 }
 

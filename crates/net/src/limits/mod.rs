@@ -69,7 +69,8 @@ impl PerIp {
 
 /// Permission to accept one more connection.
 pub(crate) struct AcceptPermit {
-    /// Either a broker-wide permit and a listener permit, or one permit reserved for brokers.
+    /// The permits that the connection holds. An ordinary connection holds one of the broker-wide limit and one of its
+    /// listener's limit. A connection in a slot reserved for brokers holds only that slot's permit.
     slots: (Permit, Option<Permit>),
     for_brokers: bool,
 }
@@ -133,8 +134,9 @@ impl ConnectionLimits {
         self.clients.is_crowded()
     }
 
-    /// The limit on a listener's unauthenticated connections: half of the free connection slots. With a higher limit,
-    /// unauthenticated connections could exhaust `max.connections` before any of them is evicted.
+    /// Returns the number of unauthenticated connections at which a listener starts to evict them, unless the
+    /// configured limit is lower: half of the free connection slots, but at least `MIN_PENDING_AUTHENTICATIONS`. With a
+    /// higher limit, unauthenticated connections could exhaust `max.connections` before any of them is evicted.
     pub(crate) fn max_pending_authentications(&self, listener: &ListenerLimiter) -> usize {
         (listener.permits.available().min(self.clients.available()) / 2).max(MIN_PENDING_AUTHENTICATIONS)
     }
@@ -149,8 +151,8 @@ impl ConnectionLimits {
         };
         tokio::select! {
             biased;
-            // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although a permit is free.
-            // A client would then get a slot reserved for brokers.
+            // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although an ordinary
+            // permit is free. The next branch would then win, and give a slot reserved for brokers to a client.
             permit = tokio::task::unconstrained(for_clients) => permit,
             permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
         }

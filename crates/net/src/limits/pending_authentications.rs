@@ -13,9 +13,9 @@ const MIN_STAY: Duration = Duration::from_secs(2);
 /// How often a listener checks for a free slot while it is at its limit of unauthenticated connections.
 const RETRY: Duration = Duration::from_millis(5);
 
-/// Returns how long a connection that has sent nothing is safe from eviction. A JVM that has just started needs about
-/// 200 ms to send its first bytes. `limit` is the maximum number of unauthenticated connections. A smaller `limit`
-/// gives a shorter time, so that a full accept queue still drains in about a second.
+/// Returns how long a connection that has sent nothing is safe from eviction. The time should cover a newly started
+/// JVM, which needs about 200 ms to send its first bytes. It grows with `limit`, the maximum number of unauthenticated
+/// connections: with few slots, each must be freed sooner for a full accept queue to drain in about a second.
 fn shortest_silent_stay(limit: usize) -> Duration {
     Duration::from_millis(limit.clamp(100, 500) as u64)
 }
@@ -31,7 +31,8 @@ pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 struct PendingSlots {
     next: u64,
     by_age: BTreeMap<u64, (Instant, oneshot::Sender<()>)>,
-    /// The connections in `by_age` that have not begun TLS or authentication, or were rejected.
+    /// The connections in `by_age` that are evicted first: those that have not begun TLS or authentication, and those
+    /// whose authentication was rejected.
     silent: BTreeSet<u64>,
 }
 
@@ -97,9 +98,9 @@ impl PendingAuthentications {
         }
     }
 
-    /// Like [`make_space`](PendingAuthentications::make_space), but does not wait for the grace period of connections
-    /// that have begun to authenticate. Waiting could keep a broker in the accept queue beyond its connect timeout.
-    /// This method may therefore return without a free slot.
+    /// Like [`make_space`](PendingAuthentications::make_space), but may return without a free slot: it does not wait
+    /// until a connection that has begun to authenticate can be evicted. The next connection in the accept queue may
+    /// come from a broker, whose connect timeout could expire during such a wait.
     pub(crate) async fn make_space_soon(&self, limit: usize, handshakes: &HandshakeThreads) {
         while !self.displace_silent(limit, Instant::now()) {
             let silent = self.0.lock().silent.len();
@@ -165,8 +166,8 @@ impl Drop for PendingAuthentication {
 }
 
 impl AuthenticationDeadline {
-    /// Waits until the connection is evicted or exceeds the `allowed` time for authentication. Never completes once the
-    /// [`PendingAuthentication`] is dropped.
+    /// Waits until the connection is evicted or exceeds the `allowed` time for authentication. Never completes if the
+    /// client authenticates first, which drops its [`PendingAuthentication`].
     pub(crate) async fn passed(self, allowed: Duration) -> Overdue {
         match timeout_at(self.began + allowed, self.displaced).await {
             Ok(Ok(())) => Overdue::Displaced,

@@ -49,7 +49,8 @@ pub struct HttpLimits {
 pub struct IsEncrypted(pub bool);
 
 /// Serves each HTTP connection in its own task, until the future is dropped. A panic in a handler fails only that
-/// request and does not stop the process. Handlers must therefore change replicated state only in separate tasks.
+/// request, and the process continues. A panic while changing replicated state has to stop the process, so handlers
+/// must make such changes in separate tasks.
 pub fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let router = router.layer(axum::middleware::from_fn(contain_request));

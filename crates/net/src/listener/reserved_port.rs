@@ -53,7 +53,8 @@ impl ReservedPort {
     /// # Errors
     /// Another socket listens on the port.
     pub fn listen(&self) -> io::Result<ListeningSocket> {
-        // On Linux, the new socket can bind the port only while the reserving connection has SO_REUSEADDR set.
+        // The idle connection `accepted` keeps the port reserved. On Linux, another socket can bind the port only while
+        // that connection has SO_REUSEADDR set, so set the option just for the bind.
         SockRef::from(&self.accepted).set_reuse_address(true)?;
         let socket = ListeningSocket::bind_address(self.address);
         SockRef::from(&self.accepted).set_reuse_address(false)?;

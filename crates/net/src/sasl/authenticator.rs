@@ -111,8 +111,8 @@ impl Authenticator {
             Stage::Begins => false,
         };
         let key = frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        // Handle SaslHandshake here only before authentication, or if the session expires and so needs
-        // re-authentication. Otherwise the request is passed on to the broker, which rejects it.
+        // A SaslHandshake is valid if the client has not authenticated yet, or if its session has an expiry time and
+        // may be renewed. Any other SaslHandshake is passed on to the broker, which rejects it.
         let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
             Some(ApiKey::ApiVersions) if self.session.is_none() && awaits_token => self.late_api_versions(frame),
@@ -156,7 +156,8 @@ impl Authenticator {
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Rejected), chosen) {
-            // Close without a response, so that the client retries. An error response would be fatal to the client.
+            // OAuth tokens cannot be verified until the provider's signing keys are loaded. Close the connection
+            // without a response, so that the client retries. The client would treat an error response as fatal.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
                 return Ok(Step::Reject(
                     None,

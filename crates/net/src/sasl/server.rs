@@ -23,8 +23,8 @@ pub struct SaslSettings {
     pub mechanisms: Vec<(Mechanism, Option<Duration>)>,
     /// The passwords for SASL/PLAIN, by user name.
     pub users: BTreeMap<String, String>,
-    /// The credentials with which this node connects to the same listener on other nodes. If they are SCRAM
-    /// credentials, this listener also accepts them from other nodes, even if the metadata has no such user.
+    /// The credentials with which this node authenticates to this listener on other nodes. If they are SCRAM
+    /// credentials, this node also accepts them from its peers, even if the metadata has no such SCRAM user.
     pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
@@ -116,7 +116,8 @@ impl SaslServer {
         self.mechanisms().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
     }
 
-    /// Whether [`check_password`](SaslServer::check_password) can succeed.
+    /// Whether the listener has a password-based mechanism (PLAIN or SCRAM). Without one,
+    /// [`check_password`](SaslServer::check_password) always fails.
     pub fn takes_passwords(&self) -> bool {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
     }

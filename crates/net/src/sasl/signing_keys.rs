@@ -10,8 +10,8 @@ use tokio::time::{sleep, timeout};
 use crate::dial::{Provider, ProviderError};
 use crate::runtime::{block_on, current_thread};
 
-/// The minimum time between two fetches of the signing keys. A token signed with an unknown key triggers a fetch, and
-/// anyone can send such a token. This is also the backoff after a failed fetch.
+/// The minimum time between two fetches of the signing keys, and the backoff after a failed fetch. The limit is needed
+/// because anyone can trigger a fetch by sending a token signed with an unknown key.
 pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(10);
 
 /// The OAuth provider's JWKS endpoint, which serves the keys for verifying tokens, and how to refresh them.

@@ -30,7 +30,8 @@ async fn server(requests: usize, response: Vec<u8>) -> Stream {
     connect("127.0.0.1", port, &Security::Plaintext).await.unwrap()
 }
 
-/// A response whose throttle time equals its correlation ID.
+/// Builds a response frame with the correlation ID `id`. The throttle time is also `id`, so that tests can tell the
+/// decoded responses apart.
 fn response_frame(id: i32) -> Vec<u8> {
     let response = ApiVersionsResponse { throttle_time_ms: id, ..Default::default() };
     encode_response(ApiKey::ApiVersions, VERSION, id, &response).unwrap().into_contiguous().to_vec()

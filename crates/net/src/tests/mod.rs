@@ -240,7 +240,8 @@ fn produce_overlaps_produce_and_everything_else_waits() {
     let requests = [request(b'w', 1), request(b'w', 2), request(b'w', 3), request(b'e', 4), request(b'w', 5)].concat();
     socket.write_all(&requests).unwrap();
     eventually("three waiting requests begin", || net.log.begun.lock().len() == 3);
-    // Requests 4 and 5 must not start yet. Round trips on a second connection give the server time to make that error.
+    // Requests 4 and 5 must not start yet. Do some round trips on a second connection first, so that a faulty server
+    // would have had time to start them.
     let mut other = net.connect();
     for id in 50..60 {
         other.write_all(&request(b'e', id)).unwrap();
@@ -297,7 +298,8 @@ fn requests_that_are_sent_ahead_do_not_multiply_unread_responses() {
     let mut socket = net.connect();
     socket.write_all(&Vec::from_iter((0..60).flat_map(|id| request(b'b', id)))).unwrap();
     socket.peek(&mut [0]).unwrap();
-    // Some requests do start, because a few responses fit into the kernel's socket buffers.
+    // The client reads no responses, so the server must stop starting requests. It does start a few, because their
+    // responses fit into the kernel's socket buffers.
     assert!(net.log.begun.lock().len() < 30);
     assert!((0..60).all(|id| response(&mut socket)[0] == id));
 }

@@ -66,14 +66,15 @@ fn silent_connections_stay_open_until_slots_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
-    // `begun` connects later and sends a partial request. Once it has timed out, the timeout has passed for `silent`
-    // too, but `silent` must still be served.
+    // `silent` sends nothing, while `begun` connects later and sends part of a request. When the server closes `begun`,
+    // `silent` has been open for longer than `first_request_timeout`, but must still be served.
     let mut begun = net.connect();
     begun.write_all(&request(b'e', 1)[..3]).unwrap();
     assert!(is_closed(&mut begun));
     assert!(is_served(&mut silent, 2));
 
-    // Six of eight slots are taken, so silent connections are closed until enough slots are free.
+    // With five more connections, six of the eight allowed are open. That is close enough to the limit for the server
+    // to start closing connections that have sent nothing.
     let others: Vec<TcpStream> = (0..5).map(|_| net.connect()).collect();
     others.iter().for_each(|socket| socket.set_nonblocking(true).unwrap());
     let has_ended = |socket: &TcpStream| match socket.peek(&mut [0]) {
@@ -110,7 +111,8 @@ fn at_max_connections_only_brokers_are_accepted() {
     let mut broker = net.connect();
     assert!(speaks_http2(&mut broker), "a broker beyond max.connections");
     let mut broker = net.connect();
-    // The frame is a request header: API key, version, correlation ID, and a broker's client ID.
+    // Send a request that claims to come from a broker. The frame is only a header: API key, version, correlation ID,
+    // and the client ID `broker-1`.
     let by_name = frame_of(b"e\x06\0\0\0\0\0\0\0\x08broker-1").into_contiguous();
     broker.write_all(&by_name).unwrap();
     assert!(response_or_end(&mut broker).is_some(), "a broker that speaks Kafka's protocol");
@@ -152,7 +154,8 @@ fn a_storm_of_connects_waits_and_nobody_is_rejected() {
     for (id, socket) in sockets.iter_mut().enumerate() {
         assert!(is_served(socket, id as u8));
     }
-    // At most 20 connections pass in the initial burst. The other 20 take about a second, however fast the machine is.
+    // The limit is 20 connections per second. At most 20 are accepted immediately, so the other 20 take about a second,
+    // however fast the machine is.
     assert!(began.elapsed() >= Duration::from_millis(900), "40 connections in {:?}", began.elapsed());
 }
 
@@ -178,8 +181,8 @@ fn an_exhausted_budget_is_reclaimed_from_stalled_clients() {
         }
         net.budget.is_spent()
     });
-    // Another client's large request gets through, because the connections that hold the budget are
-    // closed.
+    // Another client's large request must succeed, because the server closes the stalled connections and so frees their
+    // part of the memory budget.
     let mut good = net.connect();
     let mut large = (1i32 << 20).to_be_bytes().to_vec();
     large.extend([b'e', 9]);

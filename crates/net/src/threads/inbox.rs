@@ -33,7 +33,8 @@ impl Inbox {
         Ok(())
     }
 
-    /// Sends a liveness probe. The thread responds unless a request blocks it.
+    /// Sends a liveness probe to the network thread. The returned receiver completes when the thread responds, which it
+    /// cannot do while a request handler blocks it.
     pub(crate) fn ask(&self) -> oneshot::Receiver<()> {
         let (response, receiver) = oneshot::channel();
         self.waiting.lock().probes.push(response);

@@ -1,4 +1,4 @@
-//! The threads that own connections.
+//! The network threads. Each accepted connection is assigned to one thread, which serves it.
 
 mod inbox;
 pub(crate) mod serve;
@@ -73,7 +73,7 @@ impl NetworkThreads {
         self.shared.rate.set(config.max_connection_creation_rate);
         let mut threads = self.threads.lock();
         let count = config.num_network_threads.max(1);
-        // `threads` is empty only after `stop`, and then no thread may be started.
+        // An empty `threads` means that `stop` was called, so start no new thread in that case.
         while !threads.is_empty() && threads.len() < count {
             let next = NetworkThread::start(threads.len(), &self.shared)?;
             threads.push(next);

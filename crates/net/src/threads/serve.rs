@@ -82,8 +82,8 @@ impl ListenerState {
         match end {
             End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
             End::Idle(_) | End::FirstRequest(_) => tracing::debug!(%client, "closed: {end}"),
-            // This arm excludes rejected clients, which reconnect immediately and would flood the log. The next arm
-            // logs their connections with a rate limit.
+            // This arm has no rate limit, so it excludes rejected clients, which reconnect immediately and would flood
+            // the log. They are left to the next arm, which is rate-limited.
             _ if is_known && !matches!(end, End::Frame(FrameError::Tls) | End::Full | End::Silent(_)) => {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }

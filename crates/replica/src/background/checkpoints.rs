@@ -12,8 +12,8 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 
-/// From this `raftsman.metadata.version` on, the cluster cannot be downgraded to a release that ignores the change logs
-/// (`.changes` files) of checkpoint files.
+/// The first `raftsman.metadata.version` at which every release reads the change logs (`.changes` files) of checkpoint
+/// files. Below this level, the cluster may still be downgraded to a release that ignores them.
 const CHANGE_LOG_LEVEL: i16 = 4;
 
 type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
@@ -69,8 +69,8 @@ fn write_offsets(
     let checkpoints: Vec<_> = here.filter_map(|replica| Some((replica, replica.checkpoint()?))).collect();
     let mut entries: Vec<_> = checkpoints.iter().map(|(replica, it)| (name_of(replica), it.entry())).collect();
     let mut unopened = directory.unopened.lock();
-    // `unopened` preserves the recovery points of replicas that were not opened. Such an entry is obsolete once a new
-    // replica has the same name.
+    // `unopened` keeps the recovery points of replicas that were not opened at startup. Drop such an entry if an open
+    // replica now has the same name, because that replica's recovery point replaces it.
     for (name, _) in &entries {
         unopened.remove(name);
     }
@@ -79,7 +79,7 @@ fn write_offsets(
         entries.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), entry(*recovery_point))));
     }
     drop(unopened);
-    // Write nothing if the directory has just failed, because `entries` lacks the replicas that have gone offline.
+    // If the directory has just failed, its replicas are offline and missing from `entries`, so write nothing.
     if directory.is_offline() {
         return Ok(());
     }
@@ -131,8 +131,8 @@ fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), Di
     directory.files.merge_log_start_changes()
 }
 
-/// Schedules a full checkpoint if the replica was removed while its offsets were being written. That write may have
-/// left a stale entry in the checkpoint files, which a full checkpoint drops.
+/// Schedules a checkpoint of all replicas if `replica` was removed while its offsets were being checkpointed. The files
+/// may then have an entry for the removed replica, and a full checkpoint drops that entry.
 fn detect_removal(directory: &Arc<Directory>, replica: &Partition) {
     if !replica.is_online_in(directory) {
         directory.needs_full_checkpoint.store(true, Ordering::Release);

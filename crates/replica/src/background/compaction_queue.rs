@@ -41,9 +41,9 @@ impl CompactionQueue {
                 self.failed.remove(&at);
                 true
             }
-            // The usual cause is a full disk. The log is retried in a later round. On a log's first failure, `insert`
-            // returns true, so the cleaner moves on without a backoff. Compacting other logs may need less disk space,
-            // or may free some.
+            // The usual cause is a full disk, and the log is retried in a later round. After a log's first failure
+            // (`insert` returns true), the cleaner tries the next log without a backoff. That log may need less disk
+            // space, or may free some.
             Err(CompactionError::Storage(_) | CompactionError::Corrupt { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }

@@ -118,7 +118,8 @@ impl Housekeeping {
 }
 
 impl Housekeeping {
-    /// Applies retention and consolidates the checkpoint files. Retries soon if deletion is suspended.
+    /// Applies retention to all replicas, and consolidates each log directory's checkpoint files. If this broker is not
+    /// allowed to delete data now, does neither, and schedules a retry within `RETENTION_RETRY`.
     fn check_retention(&mut self, inner: &Replicas, now: MonotonicTime) {
         let core = &inner.core;
         if core.deletion_permit().is_none() {
@@ -173,8 +174,8 @@ fn next_copy(core: &Core) -> Option<MonotonicTime> {
     Some(core.now() + until_backup.unwrap_or(Duration::MAX).min(config.task_interval))
 }
 
-/// Probes the followers while no controller responds, because only followers can then confirm that this broker still
-/// leads its partitions. Fails the waiting requests of partitions whose leadership is not confirmed.
+/// While no controller responds, only the followers can confirm that this broker still leads its partitions. Asks them
+/// for that confirmation, and fails the waiting requests of partitions whose leadership is not confirmed.
 fn check_isolated_leaders(inner: &Replicas) {
     let core = &inner.core;
     let now = inner.core.now();

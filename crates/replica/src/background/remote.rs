@@ -1,4 +1,4 @@
-//! The task that drives object storage. It runs only if object storage is configured.
+//! The background task that runs object storage operations. It runs only if object storage is configured.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::background::housekeeping::TICK;
 use crate::partition::core::Core;
 use crate::partition::remote::Remote;
 
-/// The minimum and maximum backoff before remote log changes are sent again, if the controller accepted none of them.
+/// The backoff range for resending remote log changes to the controller, after it accepted none of them.
 const MIN_COMMIT_PAUSE: Duration = Duration::from_millis(20);
 const MAX_COMMIT_PAUSE: Duration = Duration::from_secs(1);
 

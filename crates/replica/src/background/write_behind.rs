@@ -37,9 +37,9 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
-        // It is safe to skip a partition that has journal entries but is not in `replicas`. Either the partition was
-        // deleted, or it is being closed. A close holds the `journal_pin` lock, which keeps the journal's entries from
-        // being released.
+        // Skip a partition that has journal entries but is not in `replicas`. Either it was deleted and its entries are
+        // not needed, or it is being closed for a later undelete. That close holds `journal_pin`, which keeps the
+        // entries from being released.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }
@@ -49,8 +49,9 @@ impl WriteBehind {
     pub fn step(&mut self) -> bool {
         // Use at most half of the open file budget, and leave the rest to group commits.
         let has_space = self.unsynced.len() < self.directory.max_logs_per_flush() / 2;
-        // Check `journal_pin` before `is_offline`. If closing a replica fails, the directory goes offline before
-        // `journal_pin` is unlocked. With this order of checks, the journal is never released after such a failure.
+        // `journal_pin` is held while a deleted topic's replicas are closed, because the journal may have the only copy
+        // of their last records. If a close fails, the directory goes offline before the pin is released. So check the
+        // pin first and `is_offline` second: one of the two checks then stops the release of those journal entries.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
         if self.directory.is_offline() {
             return false;

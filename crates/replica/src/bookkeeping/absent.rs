@@ -21,8 +21,8 @@ pub(crate) struct CorruptReplica {
     pub is_intact: bool,
 }
 
-/// The recovery points that a log directory's checkpoint file had at startup for replicas that were opened in a
-/// different directory. The `DirectoryId` identifies the directory of the checkpoint file.
+/// Evidence that a replica was once flushed in a log directory other than the one in which it was opened at startup.
+/// Maps the replica and that other directory to the recovery point in the directory's checkpoint file.
 pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
@@ -52,13 +52,13 @@ pub(crate) struct AbsentReplicas {
 pub struct MissingReplicas {
     /// Replicas that are known to have existed, so their records may be lost.
     pub gone: BTreeSet<TopicIdPartition>,
-    /// Replicas without evidence of data loss. Either the replica was never created, so no acknowledged record can
-    /// depend on it, or it exists but may be outdated.
+    /// Replicas that are reported as missing although nothing shows that they have lost data. Such a replica was either
+    /// never created, so no acknowledged record depends on it, or it exists but may be outdated.
     pub unconfirmed: BTreeSet<TopicIdPartition>,
 }
 
-/// Whether the partition was deleted and then undeleted, and the metadata assumes that this broker has the partition's
-/// records. The records may have been kept from before the deletion, or replicated since. Returns false during the
+/// Whether the metadata relies on this broker to have the records of a partition that was deleted and then undeleted.
+/// The broker may have kept the records from before the deletion, or replicated them since. Returns false during the
 /// recovery from an unclean election.
 pub(crate) fn relies_on_old_files(
     image: &MetadataImage,

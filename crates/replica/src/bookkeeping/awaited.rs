@@ -32,8 +32,9 @@ impl AwaitedReplicas {
         self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Returns the number of replicas that have yet to rejoin their ISRs, excluding those for which `is_hopeless`
-    /// returns true because they cannot catch up. Once the count is zero, it stays zero.
+    /// Returns how many of this broker's replicas have not rejoined their ISRs since startup, or `None` until the
+    /// replicas are known. Replicas that cannot catch up (`is_hopeless`) are not counted. Once the count is zero, it
+    /// stays zero.
     pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
         let mut awaited = self.0.lock();
         let awaited = awaited.as_mut()?;

@@ -29,9 +29,9 @@ impl RecordTimes {
         Some(found.time_ms)
     }
 
-    /// Estimates the record timestamp at a consumer's position from the closest cached timestamp at an earlier offset.
-    /// `unread` is the consumer's lag in records. The cached record must be at most `unread / 10` offsets earlier, so
-    /// that a consumer that has caught up is not reported with an old timestamp.
+    /// Estimates the timestamp of the record at a consumer's position, using the nearest earlier record whose timestamp
+    /// is cached. `unread` is the consumer's lag in records. A record more than `unread / 10` offsets earlier is not
+    /// used, because its old timestamp would make a consumer that has caught up appear to lag.
     pub fn estimate(&self, (at, offset): Position, unread: i64) -> Option<i64> {
         let earliest = offset.saturating_sub(unread.max(0) / 10);
         self.0.lock().range((at, earliest)..=(at, offset)).next_back().map(|(_, known)| known.time_ms)

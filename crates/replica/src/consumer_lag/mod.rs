@@ -25,8 +25,8 @@ use crate::publish::address_of;
 /// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the
 /// timeout that a broker uses when it asks a leader for consumer lag.
 const FILE_LOOKUPS: Duration = Duration::from_millis(200);
-/// After a response is sent, missing record timestamps are read from disk and cached for the next request. This is the
-/// time limit for those reads.
+/// The time limit for the disk reads that follow a consumer lag response. They cache the record timestamps that the
+/// response lacked, for the next request.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// What a consumer has not read yet in a partition.
@@ -95,7 +95,7 @@ impl ReplicaManager {
         let measure = move || {
             let (lag, missing) = manager.measure_positions(&positions);
             drop((manager, positions));
-            // The caller may have stopped waiting.
+            // Ignore a failed send, which means that the caller has stopped waiting.
             let _ = sender.send(lag);
             let deadline = Instant::now() + LATE_LOOKUPS;
             for position in missing {
@@ -148,8 +148,8 @@ impl ReplicaManager {
         };
         let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
         let lag = lag.collect();
-        // The disk reads have a time limit (`LATE_LOOKUPS`), so put first the positions that do not even have an
-        // estimated timestamp.
+        // Read the positions that have no timestamp at all before those that have an estimate, because the disk reads
+        // stop after `LATE_LOOKUPS`.
         missing.extend(estimated);
         (lag, missing)
     }

@@ -83,7 +83,7 @@ impl Contact {
         self.rule.lock().last()
     }
 
-    /// See [`ControllerContact::is_behind`].
+    /// Whether a controller has reported a metadata version that this broker's replicas have not applied yet.
     pub fn is_behind(&self) -> bool {
         self.rule.lock().is_behind()
     }
@@ -113,13 +113,14 @@ impl Contact {
         now <= rule.live_until() + max_wait || rule.is_listening(now) || is_backed
     }
 
-    /// Whether unclean elections are allowed for topics without that setting in the metadata, as
-    /// far as this broker knows.
+    /// The default of `unclean.leader.election.enable`, as last reported by a controller, or true if it is unknown. It
+    /// applies to topics for which the metadata has no value.
     pub fn unclean_default(&self) -> bool {
         self.unclean_default.load(Ordering::Relaxed)
     }
 
-    /// Checks whether this process was paused. Returns true if a new pause was found.
+    /// Checks whether this process has been paused, as by SIGSTOP or a suspended VM. Returns true if it finds a new
+    /// pause.
     pub fn detect_pause(&self, now: MonotonicTime) -> bool {
         self.rule.lock().detect_pause(now)
     }
@@ -139,8 +140,8 @@ impl Contact {
         !self.is_live(now) && self.rule.lock().is_listening(now)
     }
 
-    /// Ends the wait that [`is_listening`](Self::is_listening) reports, because this broker now knows whether it still
-    /// leads its partitions.
+    /// Records that this broker, after resuming from a process pause, now knows whether it still leads its partitions.
+    /// [`is_listening`](Self::is_listening) then returns false.
     pub fn stop_listening(&self) {
         self.change(ControllerContact::stop_listening);
     }
@@ -160,7 +161,7 @@ impl Contact {
             if condition() {
                 return;
             }
-            // The condition may also become true just because time passes.
+            // Wake up periodically even without a response, because the condition may depend on the current time.
             let _ = tokio::time::timeout(self.session_timeout / 8, news).await;
         }
     }

@@ -41,11 +41,11 @@ pub trait ControllerLink: Send + Sync + 'static {
 
     /// Reports the log directory of a replica. `actual` is the directory that holds the replica, or would hold it if
     /// the directory had not failed. `recorded` is the directory in the metadata, or `DirectoryId::ZERO` if none is
-    /// assigned yet. If the two differ, the implementation must tell the controller (KIP-858), even after `actual` has
-    /// failed. Must not block.
+    /// assigned yet. If the two differ, the implementation must tell the controller (KIP-858), even if `actual` has
+    /// failed. The call must not block.
     ///
-    /// The default implementation does nothing. That is enough for a broker with a single log directory that never
-    /// fails, because the controller knows this directory from the broker's registration.
+    /// The default implementation does nothing. That suffices if the broker has a single log directory and it never
+    /// fails, because the broker's registration already names that directory.
     fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         let _ = (at, actual, recorded);
     }
@@ -66,9 +66,9 @@ pub struct IsrChange {
     /// If set, this is not an ISR change: the sender asks the controller to raise the partition's leader epoch above
     /// this value, which is the last epoch in the sender's log.
     pub log_epoch: Option<LeaderEpoch>,
-    /// A broker with an intact replica, set only if the sender's replica is corrupt. A corrupt leader names the broker
-    /// that should become leader. A corrupt follower names its current leader, and thereby asks to be removed from the
-    /// ISR.
+    /// A broker with an intact replica. Set only if the sender's own replica is corrupt. If the sender is the leader,
+    /// this is the broker that should take over. If the sender is a follower, this is the current leader, and the
+    /// request asks to remove the sender from the ISR.
     pub intact_replica: Option<BrokerId>,
 }
 

@@ -46,18 +46,20 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
-    /// Held while the broker closes a deleted topic's replicas, which it keeps so that the topic can be undeleted. No
-    /// journal space is released meanwhile, because the journal may have the only copy of their last records.
+    /// Blocks the release of journal space. Held while the broker closes the replicas of a deleted topic. Those
+    /// replicas are kept so that the topic can be undeleted, and until they are closed, the journal may have the only
+    /// copy of their last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
-    /// True while this directory's disk hangs and a `disk-probe` thread checks whether another disk still works.
+    /// True while this directory's disk hangs and a `disk-probe` thread tests another disk, to find out whether only
+    /// this disk is affected.
     pub is_compared: AtomicBool,
     pub generation: Generation,
     /// Whether the next checkpoint has to cover all replicas, because the checkpoint files may have missing or stale
     /// entries.
     pub needs_full_checkpoint: AtomicBool,
-    /// Recovery points of replicas that had been flushed but could not be opened. They stay in the checkpoint file, as
-    /// proof for the next startup that these replicas existed.
+    /// The recovery points of replicas that have flushed data but could not be opened. They are kept in the checkpoint
+    /// file, so that the next startup still knows that these replicas existed.
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
     /// Deleted replicas whose files still exist.
     pub retired: RetiredReplicas,
@@ -76,8 +78,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
 
 /// The interval between log lines about too many open files.
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// [`Directory::max_logs_per_flush`] is at least this, even with a very low open file limit. A flush may sync the whole
-/// volume, which is too expensive to do for only a few logs.
+/// The lower bound of [`Directory::max_logs_per_flush`], which applies if the open file limit is very low. A flush may
+/// sync the whole volume, which is too expensive to do for only a few logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
 
 impl<O: DirectoryOwner> Directory<O> {
@@ -164,8 +166,9 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.free_bytes()
     }
 
-    /// Raises and stores the directory's [`Generation`], the counter that reveals a restore from an older copy. If the
-    /// disk is full, the generation is unchanged until the next checkpoint.
+    /// Raises and stores the directory's [`Generation`]. The controller remembers the highest generation, so a lower
+    /// one later shows that the directory was restored from an older copy. If the disk is full, the generation is
+    /// unchanged until the next checkpoint.
     pub fn advance_generation(self: &Arc<Self>, owner: &O) {
         if !self.is_offline()
             && let Err(error) = self.generation.advance(&self.files)
@@ -227,8 +230,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Logs that a file could not be opened because too many are open. The disk is fine, and the
-    /// operation may be tried again.
+    /// Logs that a file could not be opened because the process has too many open files. This is not a disk failure, so
+    /// the directory stays online and the operation may be retried.
     pub fn out_of_files(&self, owner: &O, error: &dyn std::fmt::Display) {
         if self.open_files_log.lock().admit(owner.now()).is_some() {
             tracing::error!(
@@ -271,8 +274,8 @@ impl<O: DirectoryOwner> Directory<O> {
         true
     }
 
-    /// Renames the directories of replicas whose topics are not in the metadata, and keeps their files. Returns whether
-    /// the original paths can be reused.
+    /// Renames the directories of stray replicas (those whose topics are not in the metadata) instead of deleting them.
+    /// Returns whether that succeeded, so that new replicas can use the original paths.
     pub fn set_strays_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf]) -> bool {
         self.set_aside(owner, replicas, UNKNOWN_TOPIC)
     }

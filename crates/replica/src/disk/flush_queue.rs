@@ -4,16 +4,16 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The minimum time between two group commits while no ack waits for them. Without this interval, a stream of single
-/// records would cause a flush every few records. The first record after an idle period is still flushed immediately,
-/// because consumers wait for the high watermark.
+/// The minimum time between two group commits (flushes of all queued partitions) if no ack is waiting for them. Without
+/// this interval, a steady stream of single records would cause a flush every few records. The first record after an
+/// idle period is still flushed immediately, because consumers wait for the high watermark.
 const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FlushUrgency {
     /// Flush immediately, because an ack may be waiting.
     Urgent,
-    /// Flush as soon as 2 ms have passed since the last group commit began.
+    /// Flush without urgency: wait until 2 ms have passed since the previous group commit began.
     Delayed,
 }
 
@@ -30,7 +30,7 @@ struct QueueState<T> {
     dirty: Vec<T>,
     /// Whether the flush thread waits for something to flush.
     sleeping: bool,
-    /// Whether the flush thread waits until the queued flush is due.
+    /// Whether the flush thread is waiting for a queued, non-urgent flush to become due.
     pausing: bool,
     stop: bool,
     /// When the last group commit began.
@@ -93,8 +93,8 @@ impl<T> FlushQueue<T> {
         std::mem::replace(&mut state.dirty, next)
     }
 
-    /// Waits until a flush is due and takes the whole queue; `None` once the queue is stopped and
-    /// empty.
+    /// Waits until a flush is due, then removes and returns all queued entries. Returns `None` once the queue is
+    /// stopped and empty.
     pub fn next(&self, now: impl Fn() -> MonotonicTime) -> Option<Vec<T>> {
         let mut state = self.state.lock();
         loop {

@@ -7,17 +7,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
-/// How much the generation rises when the broker registers. If a directory was restored from a backup, the original
-/// directory may have reached generations that it never reported. This step takes the restored directory past those
-/// generations, so that the original is detected as stale if it is ever used again.
+/// How much the generation rises when the broker registers. The step is large because of directories that are restored
+/// from a backup. The original directory may have reached generations that were never reported to the controller. The
+/// restored directory must pass those, so that the original is detected as stale if it is used again.
 const REGISTRATION_STEP: u64 = 1_000_000;
 
 pub(crate) struct Generation {
     /// The generation that is stored on disk. Only this value is reported to the controller.
     stored: AtomicU64,
-    /// The generation to store next. The mutex is held during the write. The value is `None` until the broker has
-    /// registered. Otherwise repeated restarts could raise a stale directory's generation to the value that the
-    /// controllers have recorded, and the directory would no longer be detected as stale.
+    /// The generation to store next, or `None` until the broker has registered. The mutex is held during the write.
+    ///
+    /// The generation must not advance before registration. Repeated restarts could otherwise raise a stale directory's
+    /// generation to the value that the controllers have recorded, which would hide that the directory is stale.
     next: Mutex<Option<u64>>,
 }
 
@@ -30,8 +31,8 @@ impl Generation {
         self.stored.load(Ordering::Acquire)
     }
 
-    /// Called after the broker has registered. Until then, `advance` does nothing. The next generation will exceed
-    /// `remembered`, which is the generation that the controllers have recorded for this directory.
+    /// Enables `advance`, which does nothing before this call. Call it once the broker has registered. `remembered` is
+    /// the generation that the controllers have recorded for this directory. The next generation will be higher.
     pub fn begin(&self, remembered: u64) {
         *self.next.lock() = Some(remembered.max(self.stored()).saturating_add(REGISTRATION_STEP));
     }

@@ -11,8 +11,9 @@ use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
-    /// The replicas that are kept for a possible undelete. `make_space` holds the mutex while it discards a topic's
-    /// files, so that a concurrent writer waits for the freed space instead of finding the disk full.
+    /// The replicas of deleted topics, kept in case a topic is undeleted. `make_space` holds this mutex while it
+    /// discards a topic's files, so that a concurrent writer waits for the freed space instead of finding the disk
+    /// full.
     replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
     /// Replicas that were discarded to free disk space, and have yet to be reported to the controller.
     given_up: Mutex<Vec<TopicIdPartition>>,
@@ -63,8 +64,8 @@ impl KeptReplicas {
         if retired.remove_some(files, None) {
             return true;
         }
-        // Deleting needs current metadata, because a topic may have been undeleted while this broker was down
-        // or disconnected.
+        // Discard a deleted topic's replicas only if the metadata is known to be current. The topic may have been
+        // undeleted while this broker was down or disconnected.
         let Some(image) = permit() else { return false };
         let deleted = replicas.values().filter(|kept| image.deleted_partition(kept.at).is_some());
         let Some(oldest) = deleted.min_by_key(|kept| kept.deleted_at) else { return false };
@@ -91,7 +92,7 @@ fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: Topi
 /// Schedules the removal of the files of replicas that are no longer in `KeptReplicas`.
 pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
     let paths = files.retire_kept_partitions(replicas).unwrap_or_else(|error| {
-        // A rename can fail on a full disk, so fall back to removing the files under their current paths.
+        // Renaming the replicas for deletion failed, as it can on a full disk. Remove them under their current paths.
         tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
         replicas.iter().map(|kept| files.kept_path(kept)).collect()
     });

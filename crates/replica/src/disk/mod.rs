@@ -30,7 +30,7 @@ pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
     }
 }
 
-/// The maximum number of times that one read loads missing data into the page cache and retries. A read may need
-/// separate loads for an index entry, a batch header and the batches. Needing more loads means that the data is evicted
-/// before it can be used, so the read falls back to blocking I/O.
+/// How many times one read may load missing data into the page cache and then retry. A read may need separate loads for
+/// an index entry, a batch header and the batches. If it needs even more, the data is being evicted before it can be
+/// used, and the read falls back to blocking I/O.
 pub(crate) const MAX_COLD_READS: usize = 6;

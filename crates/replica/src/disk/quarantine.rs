@@ -15,7 +15,7 @@ pub(crate) struct Entry {
     pub bytes: u64,
     /// The last offset and leader epoch in a corrupt replica's log, or `None` if they have not been read.
     pub last_batch: Option<(Offset, LeaderEpoch)>,
-    /// Whether a verified copy of all the entry's records exists, so that the entry may be deleted on a full disk.
+    /// Whether all the entry's records are verified to exist elsewhere. If so, the entry may be deleted on a full disk.
     pub is_redundant: bool,
 }
 
@@ -44,8 +44,8 @@ impl Quarantine {
         }
         let path = files.quarantine_path(&quarantined);
         if let Err(error) = create(&path, &quarantined) {
-            // Remove the incomplete entry, unless its kind is `Corrupt`. A `Corrupt` entry holds the original files,
-            // whereas the other kinds hold copies.
+            // Remove the incomplete entry if it holds only copies. An entry of the kind `Corrupt` is kept, because it
+            // holds the replica's original files.
             if kind != QuarantineKind::Corrupt
                 && let Err(error) = fs.remove_directory(&path)
             {

@@ -8,9 +8,9 @@ const RESERVE_PART: u64 = 20;
 /// The maximum number of bytes written between two free space checks. The limit applies even on an empty disk, because
 /// other programs may fill the disk.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
-/// The files of deleted replicas are removed early when the free space beyond the reserve falls below a margin. The
-/// margin is the volume's size divided by this number, capped at `CHECK_EVERY_BYTES`. The margin is never less than a
-/// tenth of the reserve.
+/// When a disk is nearly full, the files of deleted replicas are removed without the usual delay. Nearly full means
+/// that the free space exceeds the reserved space by less than a margin. The margin is the volume's size divided by
+/// this number, capped at `CHECK_EVERY_BYTES`, but never less than a tenth of the reserved space.
 const MARGIN_PART: u64 = 100;
 
 /// The value of `free_bytes` before the first check. No volume is this large.
@@ -169,7 +169,7 @@ mod tests {
             write(1)
         };
         assert_eq!(at(10), SpaceLevel::Sufficient);
-        // Use up the bytes that may be written without another disk space check.
+        // The free space is measured again only after enough bytes were written. A write of this size is enough.
         write(60_000);
         assert_eq!(at(96_000), SpaceLevel::Sufficient);
         write(60_000);

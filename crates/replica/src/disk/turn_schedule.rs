@@ -47,7 +47,8 @@ impl ScheduleState {
 }
 
 impl TurnSchedule {
-    /// Records that the journal has accepted entries, or has rejected some for lack of space.
+    /// Records that the journal has accepted entries, or has rejected some for lack of space, so that a rotation is
+    /// scheduled. `is_crowded` means that its active file is full or nearly full, which makes the rotation urgent.
     pub fn record_use(&self, now: MonotonicTime, is_crowded: bool) {
         let mut state = self.state.lock();
         let is_sooner = state.used.is_none() || (is_crowded && !state.is_crowded);

@@ -50,7 +50,8 @@ struct WatchState {
 }
 
 impl WatchState {
-    /// Returns how long an operation has taken, without the time in which this process was paused.
+    /// Returns how long an operation that began at `since` has taken. If this process was paused meanwhile, only the
+    /// time after the pause counts.
     fn waited(&self, since: MonotonicTime, now: MonotonicTime) -> Duration {
         now.since(self.resumed_at.map_or(since, |resumed_at| resumed_at.max(since)))
     }
@@ -122,7 +123,8 @@ impl DiskWatch {
         waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.max_wait * HUNG_FACTOR
     }
 
-    /// Sets `resumed_at` if the last stall check was so long ago that this process must have been paused.
+    /// Detects that this process was paused, and sets `resumed_at` if so. Stall checks run regularly, so a gap of
+    /// `max_wait` since the last check counts as a pause.
     fn notice_gap(&self, state: &mut WatchState, now: MonotonicTime) {
         if state.checked_at.is_some_and(|checked_at| now.since(checked_at) >= self.max_wait) {
             state.resumed_at = Some(now);

@@ -44,7 +44,8 @@ impl DiskWrites {
         if let Some(slot) = slot
             && slot != first
         {
-            // Start the next search at this slot, because a blocked write may occupy the first slot for a long time.
+            // The slot `first` was taken, perhaps by a write that will be blocked for a long time. Let the next write
+            // start its search at the slot that was free.
             self.next.store(slot, Ordering::Relaxed);
         }
         PendingWrite { writes: self, slot }

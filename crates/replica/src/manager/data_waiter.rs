@@ -15,7 +15,8 @@ pub struct DataWaiter {
     watched: HashMap<u32, Arc<Partition>>,
 }
 
-/// Wakes a [`DataWaiter`] for one partition, for a reason other than a commit.
+/// A handle that wakes a [`DataWaiter`] and marks one partition as changed, although no records were committed. For
+/// example, a share fetch is woken when another member releases records.
 #[derive(Clone)]
 pub struct DataWaker {
     changed: Weak<ChangedPartitions>,

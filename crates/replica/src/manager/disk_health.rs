@@ -27,8 +27,8 @@ impl ReplicaManager {
     }
 
     /// Whether the controller may compare this broker's latency with that of other brokers, to detect a slow broker.
-    /// Returns false while the broker catches up after startup. Its flushes are slow during that time, and being
-    /// demoted as a slow broker would keep it from becoming ready.
+    /// Returns false while the broker catches up after startup, because catching up slows its flushes. The controller
+    /// might then demote the broker as slow, which would keep it from becoming ready.
     pub fn is_comparable(&self) -> bool {
         let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
         self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
@@ -59,8 +59,8 @@ impl ReplicaManager {
         self.inner.stuck_writes.subscribe()
     }
 
-    /// If a write to a log directory is blocked, fails the requests that wait on the directory's replicas. Runs at
-    /// every disk check.
+    /// If a write to a log directory is stuck, fails the requests that are waiting for any replica in that directory.
+    /// Runs at every disk check.
     fn fail_waiters_of_stuck_writes(&self) {
         let any = self.inner.directories.iter().any(|directory| directory.is_write_stuck());
         if any {
@@ -91,8 +91,8 @@ impl ReplicaManager {
     }
 }
 
-/// Takes the `hung` directory offline if a synced write to `other` completes in time. This test write is needed because
-/// an idle directory looks healthy even if it is on the same hung disk.
+/// Takes the `hung` directory offline if a synced test write to the `other` directory completes in time. The write
+/// proves that `other` works: while idle, it would look healthy even if it were on the same hung disk.
 fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     let began = core.now();
     let generation = other.generation.stored();

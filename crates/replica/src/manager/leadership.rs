@@ -81,9 +81,9 @@ impl ReplicaManager {
         core.contact.on_probe_response();
     }
 
-    /// Asks the followers to confirm that this broker still leads the partition. Returns the pending confirmation, or
-    /// `None` if there is nothing to wait for. Await the confirmation before a read that must not return stale state.
-    /// While no controller responds, another broker may have become leader within the last session timeout.
+    /// Call this before a read that must not return stale state. While no controller responds, another broker may have
+    /// become leader within the last session timeout, so this asks the followers to confirm that this broker still
+    /// leads the partition. Returns the pending confirmation to await, or `None` if there is nothing to wait for.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
         let core = self.core();
         if core.contact.is_live(core.now()) {
@@ -105,8 +105,8 @@ pub struct ProofOfLeadership {
 }
 
 impl ProofOfLeadership {
-    /// Whether the wait has ended, because the followers have confirmed the leadership or because a confirmation has
-    /// become impossible. Without a confirmation, the leader rejects the waiting request.
+    /// Whether there is nothing left to wait for: the followers have confirmed that this broker leads, a controller
+    /// responds again, or a confirmation has become impossible. In the last case, the waiting request is rejected.
     pub fn is_over(&self) -> bool {
         !self.partition.awaits_proof(self.since)
     }

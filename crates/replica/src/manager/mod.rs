@@ -40,8 +40,8 @@ use crate::{
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
-/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered. It applies
-/// even if the request's timeout is shorter. The request's timeout limits only the wait for the followers.
+/// The minimum time that DeleteRecords gets to make the new log start offset durable, in the local checkpoint or, for a
+/// tiered topic, at the controller. A shorter request timeout limits only the wait for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All replicas on this broker. Clones refer to the same manager.
@@ -76,8 +76,9 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
-    /// Whether this broker still has replicas that outdated metadata assigns to other brokers. They are kept while the
-    /// `DeletionGuard` suspends deletion, and renamed to `*-stray` afterwards. Changed under the `publishing` lock.
+    /// Whether this broker keeps replicas that the metadata assigns to other brokers, because the metadata is known to
+    /// be outdated (for example, restored from a backup). Once the `DeletionGuard` no longer reports it as outdated,
+    /// these replicas are renamed to `*-stray` instead of being deleted. Changed under the `publishing` lock.
     pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,
@@ -263,8 +264,9 @@ impl ReplicaManager {
                 outcome = tokio::time::timeout(OWN_DISK_TIMEOUT, waiting).await;
             }
             match outcome {
-                // Report at least `deleted.before`. The low watermark has reached that offset, but may have fallen
-                // since, because a broker with an older log start offset came back online.
+                // The wait has ended, so the low watermark reached the requested offset, `deleted.before`. It may have
+                // fallen again since, if a broker with an older log start offset came back online. Never report less
+                // than `deleted.before`.
                 Ok(Ok(Ok(()))) => Ok(tiered_start.or(partition.low_watermark()).unwrap_or(0).max(deleted.before)),
                 Ok(Ok(Err(error))) => Err(error.into()),
                 // The replica was closed and dropped its waiters.
@@ -308,7 +310,7 @@ impl ReplicaManager {
             Ok(Err(cold)) => {
                 let partition = partition.clone();
                 let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, cold));
-                // The task has no result if the broker is stopping.
+                // Awaiting the task fails if the runtime cancels it because the broker is stopping.
                 reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
             }
             Err(error) => Err(error),
@@ -321,8 +323,8 @@ impl ReplicaManager {
         self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
     }
 
-    /// Returns the topic's settings that apply to old versions of Fetch, or `None` if this broker has no replica of the
-    /// partition.
+    /// Returns the topic settings that decide how requests with old Fetch versions are served. Returns `None` if this
+    /// broker has no replica of the partition.
     pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
         self.partition(at).map(|partition| partition.fetch_settings())
     }
@@ -336,8 +338,8 @@ impl ReplicaManager {
         self.partition_state(at).is_some_and(|state| state.role == ReplicaRole::Leader)
     }
 
-    /// Returns the `MetadataImage::version` that the replicas have applied. Request handlers get the same image
-    /// slightly later.
+    /// Returns the version of the newest metadata image that has been applied to the replicas. It can be slightly ahead
+    /// of the image that request handlers see.
     pub fn metadata_version(&self) -> u64 {
         self.inner.core.image().version
     }

@@ -24,7 +24,7 @@ impl ReplicaManager {
         let waiting = self.partition(at).and_then(|partition| partition.wait_for_acked());
         async move {
             if let Some(waiting) = waiting {
-                // The result does not matter: consumers can read whatever is committed by then.
+                // Ignore a timeout or a failed commit. The caller then continues with the current high watermark.
                 let _ended = timeout_at(deadline, waiting).await;
             }
         }
@@ -78,10 +78,11 @@ impl ReplicaManager {
             }
             let local = Arc::clone(&partition);
             let list = tokio::task::spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
-            // There is no result if the broker is stopping.
+            // The blocking task is cancelled if the broker is stopping. Send the client to another broker in that case.
             let listed = list.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))?;
-            // Retry if the local log start offset has moved. Records that were deleted locally between the remote and
-            // the local search may have been missed by both (KAFKA-16073).
+            // Retry if the local log start offset has moved. Local retention may then have deleted the matching record
+            // between the two searches. The remote search skipped it because it was still local, and the local search
+            // no longer found it (KAFKA-16073).
             if partition.local_start() == local_start {
                 return Ok(listed);
             }

@@ -18,7 +18,8 @@ impl ReplicaManager {
         self.inner.directories.iter().for_each(|directory| directory.advance_generation(&self.inner.core));
     }
 
-    /// Raises each log directory's generation above the generation recorded in the metadata. Runs before the broker is
+    /// Raises each log directory's generation above the one in the metadata. The generation is a counter stored in the
+    /// directory, so a value below the metadata's reveals a restore from an older copy. Runs before the broker is
     /// unfenced.
     pub(crate) fn begin_generations(&self, image: &MetadataImage) {
         let recorded = image.generations.get(&self.inner.core.me());

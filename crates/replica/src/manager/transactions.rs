@@ -22,8 +22,8 @@ impl ReplicaManager {
         self.replica(at)?.transaction_status(producer_id, producer_epoch)
     }
 
-    /// Appends a transaction marker for a coordinator on this broker. `leader_epoch` is the epoch in which
-    /// the coordinator loaded its state from the log.
+    /// Appends a transaction marker to the partition of a coordinator that runs on this broker. `leader_epoch` is the
+    /// partition's epoch at the time when the coordinator loaded its state from the partition.
     ///
     /// # Errors
     /// Nothing was written after an error, except that the outcome is unknown after `AppendError::Storage`.

@@ -1,5 +1,6 @@
-//! On-demand verification of replicas, and the status of the periodic scrubs. The broker keeps no state for a
-//! verification: the caller resumes it with the offsets that the previous call returned.
+//! Verifies replicas on request, and reports the status of scrubs (periodic background checks for corruption). A
+//! verification takes several calls. The broker keeps no state between them: the caller passes in the offsets that the
+//! previous call returned.
 
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
@@ -47,11 +48,12 @@ pub struct Verified {
     pub is_complete: bool,
     pub read_bytes: u64,
     pub rebuilt_files: usize,
-    /// The offset below which replicas may legitimately have different digests: the end of the last offset gap, or of
-    /// the last batch that compaction has rewritten.
+    /// Replicas compact independently, so their digests may differ below this offset without any corruption. It is the
+    /// end of the last offset gap, or of the last batch that compaction has rewritten.
     pub rewritten_offset: Offset,
-    /// One digest for each equal part of the compared range. A digest is a sum over batches, so it does not
-    /// depend on where a replica has rolled its segments, and the digests of several steps can be added.
+    /// One digest for every `offsets_per_digest` offsets of the range that is compared between replicas. A digest is a
+    /// sum over batches. It therefore does not depend on segment boundaries, and the results of several steps can be
+    /// added.
     pub digests: Vec<i64>,
 }
 
@@ -202,8 +204,8 @@ impl Verified {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ScrubError> {
         loop {
-            // Offsets below the local log start offset are verified in tiered storage. Check for such offsets before
-            // each segment, because retention may delete local segments faster than they are verified.
+            // Offsets that are no longer in the local log are verified in tiered storage. Check for them before every
+            // local segment, because retention may have deleted more local segments in the meantime.
             while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset.min(step.compared.end) {
                 self.next_offset = verify_piece(replica, self.next_offset, &mut self.read_bytes, pace)?
                     .min(self.extent.log_start_offset);
@@ -228,7 +230,8 @@ impl Verified {
             }
             next.rebuilt_files += usize::from(segment.has_new_index);
             next.next_offset = next.next_offset.max(segment.offsets.end);
-            // Read the log's bounds again, because retention may have deleted segments before they were read.
+            // Read the log's bounds again. Retention may have deleted segments before they were verified, and the
+            // result must show the range that still exists.
             let extent = replica.extent().ok_or(ScrubError::Offline)?;
             next.extent = LogExtent { is_compacted: extent.is_compacted || next.extent.is_compacted, ..extent };
             *self = next;
@@ -244,8 +247,8 @@ impl Verified {
 
     fn add(&mut self, header: &BatchHeader, expected: &mut Offset, step: &VerifyStep) {
         self.read_bytes += header.size_in_bytes() as u64;
-        // Skip a batch that an earlier step has already added. The scrub visits such a batch again if compaction has
-        // since merged its segment with a later segment.
+        // Skip a batch that an earlier step has already added. Segments are read from their start, so such a batch is
+        // seen again if compaction has since merged its segment with the following one.
         if header.last_offset() < self.next_offset {
             return;
         }

@@ -32,7 +32,8 @@ pub(crate) struct DirectoryMove {
     /// The index of the destination among the broker's log directories.
     to: usize,
     stage: MoveStage,
-    /// The `LogVersion` of the replica's log when the future replica (`copy`) was last compared with it.
+    /// The version of the replica's log when the future replica (`copy`) was last compared with it. If the version has
+    /// changed since, records that were already copied may have been removed or replaced.
     version: Option<LogVersion>,
     unflushed_bytes: usize,
 }
@@ -190,8 +191,8 @@ impl DirectoryMove {
         Ok(UNRECORDED)
     }
 
-    /// Replaces the replica's log with the future replica. Acks have to wait for the final flush of the future replica,
-    /// so a first flush syncs most of the data beforehand.
+    /// Replaces the replica's log with the future replica. The partition's acks are held back during the final flush of
+    /// the future replica. To keep that flush short, an earlier flush syncs most of the data.
     fn take_over(
         &mut self,
         moves: &Moves,
@@ -216,8 +217,8 @@ impl DirectoryMove {
         }
     }
 
-    /// Makes the rename of the copy's directory durable, and then deletes the old log. Returns false if the caller has
-    /// to retry.
+    /// Completes a move after the future replica's directory was renamed to replace the old log. Makes that rename
+    /// durable, and then deletes the old log. Returns false if the caller has to retry.
     fn finish(&self, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
         let to = self.replica.directory();
         match to.files.sync_names() {

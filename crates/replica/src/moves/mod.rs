@@ -138,7 +138,7 @@ impl Moves {
         match taken.step(self, core, directories) {
             MoveProgress::Next(due) => {
                 self.state.lock().waiting.push((due, taken));
-                // Another thread may be sleeping until a time later than `due`, so wake it.
+                // Wake a mover thread, because the sleeping threads may not be due to wake up until after `due`.
                 self.wake.notify_one();
             }
             MoveProgress::Over => {}
@@ -155,8 +155,8 @@ impl Moves {
         }
         let Some(replica) = replica else { return is_left };
         replica.set_copied(false);
-        // Report the replica's actual directory, because the controller may already have recorded the move's target
-        // directory.
+        // The move is abandoned, but the controller may already have recorded its target directory. Report the
+        // directory in which the replica stays.
         let image = core.image();
         if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, core.me())) {
             core.link.report_replica_directory(replica.at, replica.directory().id, recorded);
@@ -193,7 +193,7 @@ impl Moves {
         }
     }
 
-    /// Moves replicas until the broker stops.
+    /// The loop of a mover thread: runs the steps of moves between log directories as they become due, until shutdown.
     pub fn drive(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
         while let Some(due) = self.wait_for_due(core) {
             self.step(due, core, directories);

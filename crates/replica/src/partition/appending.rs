@@ -38,8 +38,8 @@ impl Partition {
         })
     }
 
-    /// Appends the marker that ends a producer's transaction. A coordinator on this broker sets `known` to the leader
-    /// epoch in which it loaded its state. The append then fails in any other epoch.
+    /// Appends the marker that ends a producer's transaction. If the coordinator runs on this broker, it may pass as
+    /// `known` the leader epoch in which it loaded its state. The append then fails if the leader epoch has changed.
     pub fn append_marker(
         self: &Arc<Self>,
         marker: &TransactionMarker,
@@ -66,9 +66,9 @@ impl Partition {
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
-        // If the topic was deleted and then restored (undeleted), a transaction that looks open may have ended in
-        // between. The producer's next batch then belongs to a later transaction, and must wait until the old
-        // transaction's marker is written.
+        // A transaction that ends while its topic is deleted gets no marker in this log. If the topic is then restored
+        // (undeleted), the transaction still looks open here. The producer's next batch belongs to a later transaction,
+        // so the batch must wait until the old transaction's marker is written.
         let is_inherited = |start| state.log.epoch_of(start) != Some(leader_epoch);
         let may_have_ended =
             state.log.transaction_start(id).is_some_and(is_inherited) && self.core.image().is_undeleted(self.at);
@@ -131,8 +131,8 @@ impl Partition {
         use raftsman_log::AppendError as Log;
         let message = error.to_string();
         match error {
-            // Producers treat these errors as fatal. If this leader may have been replaced, its
-            // producer state may be stale, so it returns a retriable error instead.
+            // These errors come from the log's producer state, and producers treat them as fatal. If another broker may
+            // have become the leader, that state may be stale, so return a retriable error instead.
             Log::OutOfOrderSequence { .. }
             | Log::InvalidProducerEpoch { .. }
             | Log::OutsideOfTransaction { .. }
@@ -178,8 +178,8 @@ impl Partition {
 fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &Bytes) -> Result<(), AppendError> {
     let gap = || AppendError::OutOfOrderSequence("the log has no earlier batch of the producer".to_owned());
     match origin {
-        // The coordinator's state is from another leader epoch, so it may lack records that another
-        // leader wrote since.
+        // The coordinator loaded its state in a different leader epoch (`known`). Another leader may have written
+        // records since then, so the state may be stale.
         AppendOrigin::Coordinator(known) if known != epoch => Err(AppendError::NotLeaderOrFollower),
         AppendOrigin::ClientAfterRejection if !log.knows_producer_of(records) => Err(gap()),
         AppendOrigin::Transaction(batch) => check_transaction(log, epoch, batch, records, gap),
@@ -209,8 +209,8 @@ fn check_transaction(
         TransactionStatus::Unknown(guard)
             if guard.leader_epoch == epoch && !log.may_have_ended(id, guard.asked_at, batch.bumps_epoch) =>
         {
-            // If the producer bumps its epoch for each transaction, the first batch of an epoch
-            // must have sequence number 0.
+            // If the producer bumps its epoch for each transaction, the first batch of an epoch must have sequence
+            // number 0. Any other number means that an earlier batch is missing.
             let is_gap = batch.bumps_epoch && header.base_sequence != 0 && log.is_first_of_epoch(&header);
             if is_gap { Err(gap()) } else { Ok(()) }
         }

@@ -20,7 +20,8 @@ pub(crate) struct CompactionRun {
 enum CompactionStage {
     Chosen,
     Begun(Box<ActiveCompaction>),
-    /// The keys have been read, and no swap is pending: every segment group compacted so far is part of the log.
+    /// The compaction has read the log's keys, and is ready for the next group of segments. All groups compacted so far
+    /// have replaced their original segments.
     Swapped(Box<ActiveCompaction>),
     /// A group of segments has been compacted into new files, which are not part of the log yet.
     Written(Box<ActiveCompaction>, CleanedGroup),
@@ -134,9 +135,9 @@ impl Partition {
         cleanup.begin_compaction(limits).map_err(|error| self.handle_log_error(error))
     }
 
-    /// Returns where a subscribing follower's last epoch ends in this log. Returns `None` if the
-    /// follower has to start again at the log start offset, for example because compaction may have
-    /// removed records that it needs.
+    /// Returns where the last leader epoch of a subscribing follower ends in this leader's log. Returns `None` if the
+    /// follower must discard its log and copy it again from the log start offset. That happens, for example, if
+    /// compaction may have removed tombstones or transaction markers that the follower has not received.
     pub(super) fn epoch_end_for(
         &self,
         state: &ReplicaState,
@@ -258,7 +259,7 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// The offset below which every replica has the records, as far as this replica knows.
+    /// The offset up to which all replicas, in sync or not, have flushed the log, as far as this replica knows.
     pub(super) fn replicated_offset(&self) -> Offset {
         match &self.role {
             Role::Leader(leader) => leader.machine.replicated_offset(),

@@ -10,7 +10,8 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use super::{Availability, Partition, ReplicaState};
 use crate::settings::TopicSettings;
 
-/// A locked replica that may delete data, because its settings match metadata that the controller recently confirmed.
+/// A locked replica that is allowed to delete data. That requires the replica's topic settings to match metadata that
+/// the controller recently confirmed, so that stale settings never delete records.
 pub(super) struct Cleanup<'a> {
     state: &'a mut ReplicaState,
     policy: Arc<TopicSettings>,

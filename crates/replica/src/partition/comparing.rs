@@ -20,14 +20,17 @@ use crate::incidents::Incident;
 /// larger gap suggests a corrupt log, and the controller would have to write one record per epoch.
 const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
-/// The capacity of `KnownBatches`. Several followers may each need a different batch at the same time.
+/// How many batch lookups `KnownBatches` caches. The leader looks up each follower's last batch when the follower
+/// subscribes, and each follower's log may end at a different batch.
 const MAX_KNOWN: usize = 8;
 
-/// The cache key of a batch lookup: `Log::generation`, `ReplicaState::cuts` (the number of truncations), and the offset
-/// after the wanted record.
+/// The cache key of a batch lookup: (`Log::generation`, `ReplicaState::cuts`, the offset after the wanted record).
+/// `cuts` counts truncations. The first two fields keep an entry from matching after the log has been truncated, reset,
+/// repaired or moved.
 type BatchKey = (u64, u64, Offset);
 
-/// A cache of recent batch lookups, so that an idle log is not read from disk at every leader change.
+/// Caches the batches that were looked up to compare a follower's log with the leader's. Without the cache, every
+/// leader change would read an idle log from disk.
 #[derive(Default)]
 pub(super) struct KnownBatches {
     known: Vec<(BatchKey, Option<BatchIdentity>)>,
@@ -81,7 +84,8 @@ impl Partition {
     /// then stays idle, a leader change does not have to read it from disk.
     pub(super) fn remember_last_batch(&self, state: &mut ReplicaState) {
         if !matches!(&state.role, Role::Leader(leader) if leader.subscribers.is_empty()) {
-            // Ignore a page cache miss: the batch is then read later, when it is needed.
+            // Ignore the error, which means that the batch is no longer in memory. The batch is then read from disk
+            // when it is needed.
             let _ = self.batch_from_memory(state, state.log.log_end_offset());
         }
     }
@@ -112,8 +116,9 @@ impl Partition {
         state.batches.is_loading = false;
     }
 
-    /// Like `epoch_end_for`, but also compares the follower's last batch with this log. If the batches have the same
-    /// epoch but differ, two leaders have used that epoch. In that case, returns the end of the previous epoch.
+    /// Like `epoch_end_for`, but also compares the follower's last batch with this log's batch at the same offset. If
+    /// they differ although their leader epoch is the same, two leaders have used that epoch. The logs then agree at
+    /// most up to the end of the previous epoch, which is returned.
     pub(super) fn common_epoch_end(
         &self,
         state: &mut ReplicaState,
@@ -121,8 +126,9 @@ impl Partition {
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.epoch_end_for(state, request)?;
-        // Batches are compared only for a subscription in the current leader epoch. Any other subscription is rejected
-        // anyway, and the follower's last batch may have been truncated since.
+        // Compare batches only if the leader epochs show no divergence, and the request is for the current leader
+        // epoch. A request for another epoch is rejected anyway, and the batch that it names may have been truncated
+        // since it was sent.
         let agrees =
             request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
         if agrees
@@ -135,8 +141,9 @@ impl Partition {
         Some((epoch, end))
     }
 
-    /// Returns the identity of the batch that contains offset `end - 1`. Returns `None` if the
-    /// batch was deleted, was rewritten by compaction, or cannot be read. A read error is logged.
+    /// Returns the identity of the batch that contains offset `end - 1`, which is used to compare a follower's log with
+    /// the leader's. Returns `None` if the batch was deleted, was rewritten by compaction, or cannot be read. A read
+    /// error is logged.
     pub(super) fn batch_before(&self, state: &mut ReplicaState, end: Offset) -> Option<BatchIdentity> {
         state.known_batch(end).unwrap_or_else(|_| {
             let read = state.log.read(end - 1, 1, state.log.log_end_offset(), true);

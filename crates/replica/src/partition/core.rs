@@ -50,8 +50,7 @@ pub(crate) struct Core {
     pub remote: Option<Arc<Remote>>,
     /// The last applied metadata image. It is empty until an image with this broker's registration has arrived.
     image: RwLock<Arc<MetadataImage>>,
-    /// The same image as `image`, or `None` if the image is stale because it holds an earlier registration of this
-    /// broker.
+    /// The same image as `image`, or `None` if no image has been applied under this broker's current registration.
     current: RwLock<Option<Arc<CurrentImage>>>,
     broker_epoch: AtomicI64,
     clock: Arc<dyn Clock>,
@@ -121,7 +120,8 @@ impl Core {
         *self.current.write() = Some(Arc::clone(image));
     }
 
-    /// Marks the image as stale. Returns whether it was current.
+    /// Marks the metadata image as stale, because the broker registration under which it was applied has ended. Returns
+    /// false if there was no current image.
     pub fn invalidate_image(&self) -> bool {
         self.current.write().take().is_some()
     }
@@ -129,7 +129,7 @@ impl Core {
     /// Whether the published metadata no longer has this partition.
     pub fn is_deleted(&self, at: TopicIdPartition) -> bool {
         let image = self.image.read();
-        // Version 0 is the empty image at startup, in which a missing partition does not mean a deleted one.
+        // At startup the image is empty and has version 0. It lacks every partition, so it proves no deletion.
         image.version > 0 && image.partition(at).is_none()
     }
 
@@ -142,9 +142,9 @@ impl Core {
         self.broker_epoch.swap(epoch.0, Ordering::AcqRel) != epoch.0
     }
 
-    /// Records the controller's response to a heartbeat that was sent at `sent`. Returns whether the response counts as
-    /// controller contact. The result is false if the controller has fenced this broker and the local metadata does not
-    /// show that yet, because other brokers may already lead this broker's partitions.
+    /// Records the controller's response to a heartbeat that was sent at `sent`. Returns false if the response says
+    /// that this broker is fenced, but the local metadata does not show that yet. Such a response does not renew the
+    /// session, because other brokers may already lead this broker's partitions.
     pub fn on_controller_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());
@@ -165,8 +165,8 @@ impl Core {
         self.count_incident(None, incident, example);
     }
 
-    /// Like [`incident`](Self::incident), for an incident that may hit a partition repeatedly. Each log line counts the
-    /// partition once.
+    /// Like [`incident`](Self::incident), for an incident that may occur repeatedly in partition `at`. The aggregated
+    /// log line counts the partition once, however often the incident occurred there.
     pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
         self.count_incident(Some(at), incident, example);
     }
@@ -269,7 +269,7 @@ pub(crate) struct HousekeepingQueue {
 
 #[derive(Default)]
 pub(crate) struct HousekeepingWork {
-    /// The replicas, mostly leaders, whose `tick` has to be called.
+    /// The replicas that need a `tick` call from the housekeeping thread. Most of them are leaders.
     pub leaders: Vec<Arc<Partition>>,
     /// Streams to followers that still have to send the current high watermark, or that wait for replication quota.
     pub send_streams: Vec<Arc<SendStream>>,
@@ -281,7 +281,7 @@ pub(crate) struct HousekeepingWork {
     pub early_checkpoints: Vec<Arc<Partition>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,
-    /// Whether the housekeeping thread has to recompute its next deadline.
+    /// Set to wake the housekeeping thread without giving it work, so that it recomputes its next deadline.
     is_woken: bool,
     pub stop: bool,
 }
@@ -341,8 +341,8 @@ impl HousekeepingQueue {
         self.work.lock().take()
     }
 
-    /// Waits for work, at most for `idle`. Urgent work is returned immediately. Other work is collected for one `tick`
-    /// before it is returned.
+    /// Waits up to `idle` for work, and returns it. Urgent work is returned immediately. If there is only other work,
+    /// the call first waits one `tick`, so that more can accumulate.
     pub fn wait(&self, tick: Duration, idle: Duration) -> HousekeepingWork {
         let mut work = self.work.lock();
         if work.is_empty() {

@@ -20,8 +20,8 @@ impl Partition {
     pub fn delete_records(self: &Arc<Self>, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
         let state = self.state.lock();
         let leader_epoch = match &state.role {
-            // A deletion cannot be undone if this broker turns out to be a stale leader, so it
-            // requires recent contact with the controller.
+            // Require recent contact with the controller. Without it, another broker may have become the leader, and
+            // records deleted here could not be restored.
             Role::Leader(leader) if self.core.contact.is_live(self.core.now()) => leader.machine.leader_epoch(),
             _ => return Err(state.unavailable().into()),
         };
@@ -84,8 +84,8 @@ impl Partition {
         }
     }
 
-    /// Deletes a few segments that exceed the retention limits. Then releases the replica's lock
-    /// fairly, so that a waiting thread gets it before the next step.
+    /// Deletes a few segments that exceed the retention limits. Then hands the replica's lock to a waiting thread, if
+    /// any, so that repeated steps do not starve other users of the lock.
     fn retention_step(self: &Arc<Self>) -> DeletedSegments {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
@@ -93,7 +93,8 @@ impl Partition {
         }
         let start = state.log.log_start_offset();
         let rolled = state.log.roll_if_due(self.core.wall_time());
-        // Retention runs even if the roll failed: deleting segments frees the space that a new segment may have lacked.
+        // Delete old segments even if rolling the active segment failed. The roll may have failed on a full disk, and
+        // the deletion frees space.
         let deleted = self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments()).transpose();
         for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
             self.directory().log_failed(&self.core, error);
@@ -123,8 +124,8 @@ impl Partition {
         }
     }
 
-    /// Returns the low watermark if it has reached `deleted.before`. Otherwise the inner `Err` holds a receiver that
-    /// completes when the low watermark reaches that offset.
+    /// Checks whether all live replicas have deleted the records below `deleted.before`. If so, returns
+    /// `Ok(Ok(low_watermark))`. Otherwise returns `Ok(Err(receiver))`, and the receiver completes once they have.
     pub fn wait_for_deletion(
         &self,
         deleted: RecordsDeleted,
@@ -193,8 +194,8 @@ impl Partition {
     }
 
     /// Whether the log start offset can be checkpointed alone, without the recovery point and the other offsets. This
-    /// is false after a log is created or truncated, because the log then ignores the checkpoint files until all its
-    /// offsets are checkpointed.
+    /// can be false for a log that was just created or truncated. Such a log caps its checkpoint entries until all of
+    /// them have been rewritten.
     fn is_start_independent(&self, state: &ReplicaState) -> bool {
         state.availability == Availability::Online
             && !self.is_future()
@@ -221,8 +222,8 @@ impl Partition {
         }
     }
 
-    /// Updates the log start offset that would survive a crash. Called after the checkpoint file was written, or after
-    /// the removal of the `recovery-point-cap` file was synced. That file overrides the checkpoint while it exists.
+    /// Updates the log start offset that would survive a crash. Two events can change it: a write of the checkpoint
+    /// file, and the durable removal of the `recovery-point-cap` file, which overrides the checkpoint while it exists.
     pub(super) fn update_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) {
         let start = state.checkpointed_start;
         if state.durable_log_start != start && state.log.accepts_checkpointed_start(start) {
@@ -243,8 +244,9 @@ impl Partition {
         Some(state.log_start_event())
     }
 
-    /// Resets the durable log start offset to 0 if its checkpoint is no longer valid, because the log was truncated or
-    /// reset. Returns the event that reports the log start offset to the follower's state machine.
+    /// Call this after the log was truncated or reset, which can invalidate the checkpointed log start offset. If it
+    /// has, resets `durable_log_start` to 0. Returns the event that reports the log start offset to the follower's
+    /// state machine.
     pub(super) fn recheck_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) -> FollowerEvent {
         if !state.log.accepts_checkpointed_start(state.durable_log_start) {
             state.durable_log_start = 0;

@@ -98,9 +98,9 @@ impl Partition {
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
-            // The `recovery-point-cap` file, which overrode the checkpoint, has been removed. Queue a flush to make the
-            // removal durable, because a power failure would otherwise restore the file. Future replicas are flushed by
-            // `DirectoryMove` instead.
+            // The `recovery-point-cap` file overrides the checkpointed offsets until its removal (normally by the call
+            // above) is durable. Queue a flush, or a power failure could restore the file. Future replicas are flushed
+            // by `DirectoryMove` instead.
             self.queue_flush();
         }
         state.checkpointed_start = start;
@@ -120,8 +120,9 @@ impl Partition {
         }
         match (state.availability == Availability::Online, &state.role) {
             (false, _) => None,
-            // A future replica (whose role is `Idle`) bypasses the journal. A journal rotation flushes only current
-            // replicas, so it would miss a future replica.
+            // A future replica (whose role is `Idle`) flushes its own files instead of using the journal. A journal
+            // rotation flushes only current replicas, so it would discard a future replica's entries without flushing
+            // them.
             (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
             (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
         }
@@ -179,7 +180,7 @@ impl Partition {
             Err(error) => {
                 self.directory().log_failed(&self.core, &error);
                 if error.is_transient() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-                    // An ack may wait for this flush, so it is tried again at the next tick.
+                    // Retry the failed flush at the next housekeeping tick, because an ack may be waiting for it.
                     self.core.housekeeping.leader(Arc::clone(self));
                 }
                 return false;
@@ -188,8 +189,8 @@ impl Partition {
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
         if was_empty && state.log.recovery_point() > 0 {
-            // Checkpoint the first nonzero recovery point early. If the replica's files are lost later, the checkpoint
-            // entry proves that the replica existed.
+            // Checkpoint the first nonzero recovery point without waiting for the next regular checkpoint. If the
+            // replica's files are lost later, its checkpoint entry proves that the replica existed.
             self.queue_checkpoint();
         }
         // A flush that began before a truncation does not advance the flushed offset, so another flush may be needed.
@@ -200,8 +201,8 @@ impl Partition {
             self.lead(*view);
         }
         if left {
-            // The remaining records need no urgent flush from here. Their append has usually queued a flush already,
-            // with the right urgency.
+            // Queue a non-urgent flush for the records that are still unflushed. If they need an urgent one, their
+            // append has usually queued it already.
             self.queue_flush_with(FlushUrgency::Delayed);
         }
         true
@@ -242,7 +243,8 @@ impl Partition {
         }
     }
 
-    /// Writes the deferred appends ahead of their flush, without holding the replica's lock.
+    /// Writes the appends that are buffered in memory to the segment file before their flush begins. The replica's lock
+    /// is not held during the write.
     fn write_early(&self) {
         let state = self.state.lock();
         self.write_queued.store(false, Ordering::Release);

@@ -49,8 +49,8 @@ impl Partition {
             return;
         }
         if state.latest_epoch() > epoch {
-            // The log has a newer epoch than the metadata. If that epoch has no records, truncating to the log end
-            // removes it.
+            // The log's latest leader epoch is newer than the one in the metadata. If no record was written in that
+            // epoch, truncating at the log end drops the epoch from the epoch cache and removes no records.
             let end = state.log.log_end_offset();
             if let Err(error) = state.log.truncate_to(end) {
                 return self.directory().log_failed(&self.core, &error);
@@ -72,8 +72,8 @@ impl Partition {
         self.queue_flush();
     }
 
-    /// Passes a connect, disconnect or tick event to the follower's state machine. Returns whether
-    /// the follower needs further ticks.
+    /// Passes a connect, disconnect or tick event to the follower's state machine. Returns whether the follower waits
+    /// to retry, and so needs another `FollowerEvent::Tick`.
     pub fn on_stream_event(self: &Arc<Self>, stream: &Arc<FetchStream>, event: FollowerEvent) -> bool {
         let mut state = self.state.lock();
         if state.follows_over(stream) {
@@ -82,7 +82,8 @@ impl Partition {
         matches!(&state.role, Role::Follower(follower) if follower.machine.waits())
     }
 
-    /// Handles records from the leader. Returns whether the follower needs a tick.
+    /// Handles records from the leader. Returns whether the follower now waits to retry, and so needs a
+    /// `FollowerEvent::Tick`.
     pub fn on_data(self: &Arc<Self>, stream: &Arc<FetchStream>, data: pb::Data) -> bool {
         let mut state = self.state.lock();
         if !state.follows_over(stream) {
@@ -106,7 +107,7 @@ impl Partition {
     }
 
     /// Handles the leader's response to a subscription, or a watermark update from the leader. Returns whether the
-    /// follower needs a tick.
+    /// follower now waits to retry, and so needs a `FollowerEvent::Tick`.
     pub fn on_subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
         use pb::subscription_state::State as Reply;
         let mut state = self.state.lock();
@@ -135,8 +136,8 @@ impl Partition {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // Ignore an unknown message type, which a leader of a newer version may send. The follower cannot be
-            // waiting for such a message, because it never sends a request that has this response.
+            // Ignore an unknown message type, which a leader of a newer release may send. This cannot stall the
+            // follower: it knows the responses to all requests that it sends.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
@@ -171,8 +172,8 @@ impl Partition {
             for effect in effects.drain(..) {
                 match effect {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
-                        // Write buffered records first: the leader treats everything below the
-                        // reported log end as written.
+                        // Write the buffered records to the file before subscribing. The subscription reports the log
+                        // end offset, and the leader assumes that all records below that offset are written.
                         if !self.write_out(state) {
                             // The write failed because the disk is full or too many files are open. The follower
                             // subscribes later.
@@ -249,7 +250,8 @@ impl Partition {
     }
 
     fn follow_truncation(self: &Arc<Self>, state: &mut ReplicaState, leader: BrokerId, to: Offset) -> Events {
-        // Postpone the truncation until the log is repaired, because corrupt batches may hide the truncation point.
+        // While the log has unrepaired corruption, postpone a truncation that removes records. The position at which to
+        // truncate may be inside the corrupt data.
         if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
             return smallvec![FollowerEvent::AppendRejected];
         }
@@ -260,7 +262,7 @@ impl Partition {
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
         let end = state.log.log_end_offset();
-        // A truncation at the log end is not reported, because it removes only leader epochs that have no records.
+        // Report only a truncation that removes records. One at the log end only drops leader epochs that have none.
         if to < end {
             let is_rewound = self.settings.read().mirror.as_ref().is_some_and(|it| it.state.is_rewinding());
             let incident = Incident::Truncated { leader, committed: to < state.high_watermark && !is_rewound };
@@ -304,10 +306,10 @@ impl Partition {
                     log_end_offset: state.log.log_end_offset(),
                     last_epoch: state.latest_epoch(),
                 };
-                // If the leader's log start offset is in the middle of the first batch, the append has reset this log
-                // in order to store the whole batch. A reset changes the log's generation.
+                // A batch cannot be split. If the leader's log start offset is inside the first batch, the append has
+                // reset this log to begin at that batch's base offset. Such a reset shows as a new log generation.
                 let begun_anew = state.log.generation() != generation;
-                // Events are taken from the end of the list.
+                // The caller pops events from the end of the list, so `appended` is handled first.
                 begun_anew.then(|| self.recheck_durable_log_start(state)).into_iter().chain([appended]).collect()
             }
             Err(raftsman_log::AppendError::Storage(error)) if error.is_transient() => {
@@ -322,8 +324,8 @@ impl Partition {
                     }
                 };
                 let begun_anew = state.log.generation() != generation;
-                // The append may have reset the log before the write failed. The log is then empty,
-                // and ends at the batch's base offset.
+                // Before the write failed, the append may have reset the log to start at the batch's base offset. The
+                // log is then empty, so its durable start offset and the high watermark must be updated.
                 let moved = begun_anew.then(|| self.recheck_durable_log_start(state));
                 state.high_watermark = state.high_watermark.min(state.log.log_end_offset());
                 [put_off].into_iter().chain(moved).collect()
@@ -341,14 +343,14 @@ impl Partition {
 
     fn on_truncated(self: &Arc<Self>, state: &mut ReplicaState, done: Result<(), raftsman_log::LogError>) -> Events {
         match done {
-            // The log is unchanged. The follower subscribes again later, and the leader then repeats where the logs
-            // diverge.
+            // The truncation ran out of file descriptors and left the log unchanged. The follower subscribes again
+            // later and the leader reports the divergence again, which retries the truncation.
             Err(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, &error);
                 return smallvec![FollowerEvent::AppendRejected];
             }
-            // The log is unchanged. The follower subscribes again when the disk has space, and the leader then repeats
-            // where the logs diverge.
+            // The truncation failed on a full disk and left the log unchanged. Once the disk has space, the follower
+            // subscribes again and the leader reports the divergence again, which retries the truncation.
             Err(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot truncate the log while the disk is full: {error}");
                 self.directory().out_of_space();
@@ -365,7 +367,7 @@ impl Partition {
         state.high_watermark = state.high_watermark.clamp(log.start, log.end);
         let last_epoch = state.latest_epoch();
         let last_record_epoch = state.last_record_epoch();
-        // Events are taken from the end of the list.
+        // The caller pops events from the end of the list, so the last event here is handled first.
         smallvec![
             self.recheck_durable_log_start(state),
             FollowerEvent::Truncated { log, last_epoch, last_record_epoch }

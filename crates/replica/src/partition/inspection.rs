@@ -75,12 +75,12 @@ impl Partition {
     pub fn summarize_log(&self) -> Option<LogSummary> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();
-        // A log whose records are all deleted may still know the epoch at its end.
+        // If all records were deleted, the last offset has no epoch. Fall back to the latest epoch that the log knows.
         let latest = state.log.epoch_of(end - 1).or(state.log.latest_epoch().filter(|_| end > 0));
         let latest = latest.map(|epoch| (epoch, end));
         let previous = |(epoch, _): &(LeaderEpoch, Offset)| state.log.known_end_offset_for(LeaderEpoch(epoch.0 - 1));
         let epochs = std::iter::successors(latest, previous).take(LogSummary::MAX_EPOCHS).collect();
-        // Only committed records are deleted, so the high watermark is at least the log start offset.
+        // The high watermark cannot be below the log start offset, because only committed records are ever deleted.
         let high_watermark = state.high_watermark.max(state.log.log_start_offset()).min(end);
         (state.availability == Availability::Online).then_some(LogSummary { end, high_watermark, epochs })
     }

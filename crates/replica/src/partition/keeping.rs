@@ -1,4 +1,5 @@
-//! Flushes a deleted replica's records to its own files, so that its topic can be undeleted.
+//! When a topic is deleted, flushes its replicas' records from memory and the journal to their segment files. These
+//! files are kept, so that the topic can be undeleted.
 
 use raftsman_log::dir::KeptPartition;
 use raftsman_log::{FlushTicket, LogError};

@@ -120,8 +120,8 @@ impl Partition {
         let log_start_offset = state.log.log_start_offset();
         self.lose_earlier_streams(&mut state, request.key);
         let is_online = state.availability == Availability::Online;
-        // Subscribing compares the follower's last batch with the leader's copy of that batch. If that copy has to be
-        // loaded from disk first, the subscription is rejected and the follower retries.
+        // To accept a subscription, the leader compares the follower's last batch with its own copy. If that copy must
+        // first be loaded from disk, the leader rejects the subscription and the follower retries.
         let is_ready = is_online
             && matches!(state.role, Role::Leader(_))
             && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));
@@ -168,9 +168,9 @@ impl Partition {
         }
     }
 
-    /// Runs the replica's timers. Unfreezes the reported flushed offset if a move between log directories has kept it
-    /// frozen for too long. Also repeats a pending request for a higher leader epoch, ticks the leader's state machine,
-    /// and schedules a flush if one is due.
+    /// Runs the replica's timers. A move between log directories temporarily freezes the flushed offset that the
+    /// replica reports. This ends a freeze that has lasted too long. It also repeats a pending request for a higher
+    /// leader epoch, ticks the leader's state machine, and schedules a flush if one is due.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
@@ -244,8 +244,8 @@ impl Partition {
                     leader.subscribers.iter().for_each(|(_, send_stream)| send_stream.check_waiting());
                 }
                 LeaderEffect::AlterPartition(proposal) => {
-                    // Lift the replication throttle for the proposed ISR members, because the high watermark now waits
-                    // for them.
+                    // The high watermark now waits for the proposed ISR members too, so stop throttling replication to
+                    // them.
                     for send_stream in leader.send_streams_of(&proposal) {
                         send_stream.check_throttled();
                     }

@@ -128,7 +128,8 @@ impl Partition {
         if let (state, Some(found)) = self.look_up(MAX_TIMESTAMP, query)? {
             return Ok((state, Some(found)));
         }
-        // The record with the log's largest known timestamp was deleted, so the remaining records are scanned.
+        // No record was found, because the one with the log's largest known timestamp was deleted. Scan the remaining
+        // records for their largest timestamp.
         let mut largest = LargestTimestamp::default();
         loop {
             let next = self.state.lock().log.next_scan(&mut largest);
@@ -161,7 +162,8 @@ impl Partition {
                 continue;
             }
             match found {
-                // The searched segment was deleted. Another segment may have a matching record.
+                // The matching records in the searched segment were deleted, but a later segment may have one. Fall
+                // back to the search under the lock below.
                 Ok(None) if timestamp != MAX_TIMESTAMP => break,
                 Ok(found) => return Ok((state, found)),
                 Err(error) => {

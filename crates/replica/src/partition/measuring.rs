@@ -45,7 +45,8 @@ impl Partition {
         Some(RecordsAhead { records: end.saturating_sub(offset).max(0), first, time_ms })
     }
 
-    /// Returns the time of the record at `offset`: see [`raftsman_log::Log::time_of_without_waiting`].
+    /// Returns the timestamp of the batch that contains `offset`, without waiting for the disk. Returns `ColdRead` if
+    /// the lookup would have to wait. See [`raftsman_log::Log::time_of_without_waiting`].
     pub fn time_of(&self, offset: Offset) -> Result<Option<i64>, ColdRead> {
         let found = self.state.lock().log.time_of_without_waiting(offset);
         match found {
@@ -71,8 +72,8 @@ impl Partition {
         found.unwrap_or_else(|error| self.log_time_error(offset, &error))
     }
 
-    /// Logs a failed timestamp read and returns `None`. Handling the error is left to the next consumer fetch that hits
-    /// it.
+    /// Logs a failed timestamp read and returns `None`. The read only serves metrics, so the error is not handled here.
+    /// It is handled when a consumer's fetch runs into the same error.
     fn log_time_error(&self, offset: Offset, error: &ReadError) -> Option<i64> {
         tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
         None

@@ -39,7 +39,8 @@ impl Partition {
         let settings = self.settings.read();
         let Some(mirror) = &settings.mirror else { return Ok(None) };
         match state.log.transaction_start(marker.producer_id) {
-            // No records have been mirrored yet, so the open transaction is a local one and needs its marker.
+            // In the state `Adopting`, an existing local topic is becoming a mirror, and nothing has been copied yet.
+            // The open transaction therefore has local records, and needs its marker.
             Some(_) if mirror.state == LinkState::Adopting => Ok(None),
             Some(_) => self.check_not_mirrored(&settings).map(|()| None),
             None => Ok(Some(Appended {
@@ -78,7 +79,8 @@ impl Partition {
                 let state = self.lock_mirror(based_on, LinkState::follows)?;
                 let deleted =
                     RecordsDeleted { before: state.high_watermark.min(*offset), leader_epoch: based_on.leader_epoch };
-                // If deletion is not permitted now, skip the change. The source cluster's next response repeats it.
+                // Deletion may be suspended, or this broker's metadata may be outdated. Skip the change then: the
+                // source cluster's next response reports its log start offset again.
                 if self.core.deletion_permit().is_some() {
                     self.advance_start(state, deleted).map_err(|_| AppendError::Storage)?;
                 }
@@ -164,8 +166,8 @@ impl Partition {
         self.move_log_end(&mut state, based_on.leader_epoch, &|log| truncate_committed(log, to))
     }
 
-    /// Applies `change` to the log, resigns the leadership and requests a new leader epoch. In the new epoch, the
-    /// followers detect the divergence and move their log ends to the leader's.
+    /// Moves a mirror leader's log end by applying `change`, then resigns and requests a new leader epoch. When the
+    /// followers subscribe in the new epoch, they detect that their logs differ from the leader's, and adjust them.
     fn move_log_end(
         self: &Arc<Self>,
         state: &mut ReplicaState,
@@ -185,8 +187,9 @@ impl Partition {
         moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
     }
 
-    /// Truncates a follower's log. Removing committed records of a mirror topic may empty the whole log: see
-    /// `truncate_committed`. Each replica makes that decision separately, because replicas compact independently.
+    /// Truncates a follower's log. If that removes committed records from a mirror topic's log that may have been
+    /// compacted, the whole log is emptied instead (see `truncate_committed`). Each replica decides this for itself,
+    /// because replicas compact independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
@@ -220,16 +223,17 @@ impl Partition {
 /// that it is copied again. Truncating would not bring back the older values that compaction dropped in favor of the
 /// removed records.
 fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
-    // Treat every closed segment of a compacted topic as compacted, because `compacted_upto` does
-    // not reflect an interrupted compaction.
+    // For a compacted topic, assume that every closed segment may have been compacted. `compacted_upto` is not reliable
+    // here: an interrupted compaction may have replaced segments without advancing it.
     let may_be_compacted = |log: &Log, from: Offset| match log.config().compact {
         true => !log.spans_from(from).is_ok_and(|spans| spans.iter().all(|span| span.is_active)),
         false => log.compacted_upto() > log.log_start_offset(),
     };
     if !may_be_compacted(log, to) {
         log.truncate_to(to)?;
-        // Removing an abort marker reopens its transaction, whose records compaction may already have removed. So
-        // check again from the start of the oldest open transaction.
+        // If the truncation removed an abort marker, that transaction is open again, but compaction may already have
+        // dropped its aborted records. So repeat the check for compaction from the start of the oldest open
+        // transaction.
         if !may_be_compacted(log, log.last_stable_offset()) {
             return Ok(());
         }

@@ -97,8 +97,8 @@ struct ReplicaState {
     deletions: CommitWaiters,
     /// The log start offset that recovery would restore after a crash.
     durable_log_start: Offset,
-    /// The log start offset in the checkpoint file. Crash recovery may ignore it: see
-    /// `accepts_checkpointed_start`.
+    /// The log start offset in the checkpoint file. It is not necessarily durable: crash recovery ignores it if it
+    /// exceeds the limit in the log's `recovery-point-cap` file (see `accepts_checkpointed_start`).
     checkpointed_start: Offset,
     availability: Availability,
     /// How many times the log was truncated, or emptied and reset to a new offset.
@@ -111,16 +111,19 @@ struct ReplicaState {
     /// A metadata update that switches this leader's durability to `Written`, postponed until the records that are
     /// buffered in memory have been written to the log files.
     pending_view: Option<Box<LeadershipView>>,
-    /// The pending request for a higher leader epoch. Set while the metadata's epoch is too low for this log.
+    /// A pending request that the controller raise the partition's leader epoch. Set while the epoch in the metadata is
+    /// too low for the epochs in this log, for example after a metadata backup was restored.
     epoch_request: Option<Box<IsrProposal>>,
     batches: KnownBatches,
-    /// Set while this replica is copied to another log directory. Compaction is paused during the copy, because it
-    /// could remove the tombstone for a record that was already copied.
+    /// Set while this replica is copied to another log directory. Compaction is paused meanwhile. It could otherwise
+    /// remove a tombstone before the copy has it, and the copy would keep the deleted record.
     is_copied: bool,
-    /// Whether this corrupt follower has stopped replicating, so that it can leave the ISR and be replaced.
+    /// Whether this follower has stopped replicating because its log is corrupt. It then drops out of the ISR, after
+    /// which its log can be replaced.
     is_withdrawn: bool,
-    /// Set while a copy in another log directory (the future replica) is about to replace this log. Freezes the flushed
-    /// offset that this replica reports, so that the copy only has to flush up to that offset.
+    /// Set at the end of a move between log directories, when the future replica is about to replace this log. The
+    /// flushed offset that this replica reports is then frozen, so that the future replica only has to flush up to that
+    /// offset, even while appends continue.
     held_flushes: Option<HeldFlushes>,
     remote: RemoteState,
 }
@@ -141,8 +144,9 @@ struct LeaderRole {
 struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
-    /// Whether this log's end offset was in the compacted part of the leader's log when the leader last rejected a
-    /// subscription. If so, discarding this whole log is expected and is not treated as data loss.
+    /// Whether the leader's last rejection of a subscription showed that this log ends within the compacted part of the
+    /// leader's log. If the follower then has to discard its whole log, that is expected, and is not treated as data
+    /// loss.
     is_behind_compaction: bool,
 }
 
@@ -157,8 +161,8 @@ impl Partition {
         settings: Arc<TopicSettings>,
     ) -> Arc<Partition> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
-        // The log start offset was just read from disk, so it is durable, unless the log's `recovery-point-cap` file
-        // would override the checkpointed offset at the next startup.
+        // The log start offset was just read from disk, so it survives a crash. The exception is a log whose
+        // `recovery-point-cap` file makes the next startup ignore the checkpointed offset. Then only 0 is certain.
         let durable_log_start =
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);
@@ -278,8 +282,8 @@ impl Partition {
         }
     }
 
-    /// Ends the replica's role, because the metadata does not have this broker's current
-    /// registration yet.
+    /// Makes this replica stop leading or following. Called if the metadata lacks this broker's current registration,
+    /// or if outdated metadata assigns the replica to other brokers.
     pub fn resign(self: &Arc<Self>) {
         self.leave_role(&mut self.state.lock(), &AppendError::NotLeaderOrFollower);
     }
@@ -351,21 +355,22 @@ impl Partition {
         Ok(())
     }
 
-    /// Writes a follower's buffered records to the log files if `durability` is `Written`. In that mode only written
-    /// records are acked.
+    /// With `Durability::Written`, a follower acknowledges only records that are in its log files. In that mode, this
+    /// function writes the buffered records to the files so that they can be acknowledged.
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
             if state.has_unwritten_records() {
-                // Queue a flush, which sends the ack. The flush is retried until the records are written.
+                // Also queue a flush, which sends the ack. If the write below fails, the flush is retried until the
+                // records are written.
                 self.queue_flush();
             }
             self.write_out(state);
         }
     }
 
-    /// Returns the leadership metadata that can be applied now. With `Durability::Written`, a leader treats its whole
-    /// log as written, so the buffered records are written first. If that write fails, the result keeps
-    /// `Durability::Flushed`, and `view` is saved in `pending_view` for a retry.
+    /// Returns the version of `view` that this leader can apply now. With `Durability::Written`, a leader assumes that
+    /// its whole log is in the files, so records buffered in memory are written first. If that write fails, returns
+    /// `view` with `Durability::Flushed` instead, and saves the original in `pending_view` for a retry.
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));
@@ -400,8 +405,8 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// Whether the log should be flushed. This is the case if acks depend on flushes, if the topic's flush settings
-    /// require it, or if unflushed logs keep too many files open.
+    /// Whether the log should be flushed now. It should if acknowledgements wait for a flush, if the topic's flush
+    /// settings require one, or if too many files are open because unflushed logs cannot close theirs.
     fn wants_flush(&mut self, now: WallTime) -> bool {
         let is_awaited = self.durability() == Durability::Flushed || self.has_unwritten_records();
         is_awaited || self.log.flush_is_due(now) || self.log.wants_files_flushed()

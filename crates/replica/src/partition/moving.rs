@@ -15,22 +15,23 @@ use super::{Availability, Partition, ReplicaState};
 use crate::partition::core::Directory;
 use crate::settings::TopicSettings;
 
-/// The maximum time for which a replica's reported flushed offset is frozen at the end of a move.
+/// At the end of a move between log directories, the replica's reported flushed offset is frozen so that the copy can
+/// catch up. This is the maximum time for which it stays frozen.
 const MAX_HOLD: Duration = Duration::from_millis(500);
 /// The maximum number of bytes copied in the last step of a move. That step holds the replica's lock, so it blocks
 /// appends.
 const MAX_LAST_BYTES: usize = 4 << 20;
 
-/// The version of a moving replica's log. It changes whenever records that were already copied may
-/// have been removed or replaced.
+/// Identifies the state of a log that is being copied to another log directory. The version changes whenever records
+/// that were already copied may have been removed from the log, or replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LogVersion {
     generation: u64,
     swaps: u64,
 }
 
-/// Freezes a replica's reported flushed offset at `upto`, so that its copy can catch up and replace the log. The offset
-/// may advance again at `until`.
+/// A temporary cap on the flushed offset that a replica reports while it moves to another log directory. The offset
+/// stays at or below `upto` until the time `until`, so that the copy can catch up and replace the log.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct HeldFlushes {
     pub upto: Offset,
@@ -68,7 +69,7 @@ pub(crate) enum CopyError {
     SourceGone,
     #[error("the replica cannot be read: {0}")]
     Source(String),
-    /// The copy was removed.
+    /// The copy is no longer online: it was removed, or the destination log directory has failed.
     #[error("the move was cancelled")]
     Ended,
     #[error("the disk of {} is full", .0.display())]
@@ -157,8 +158,9 @@ impl Partition {
         }
     }
 
-    /// Freezes the replica's reported flushed offset for at most [`MAX_HOLD`]. The copy then only
-    /// has to flush up to that offset before it replaces the log, even while appends continue.
+    /// Freezes the flushed offset that this replica reports, for at most [`MAX_HOLD`]. The copy in the new log
+    /// directory may replace the log only once it has flushed up to that offset. Freezing the offset lets the copy
+    /// catch up even while appends continue.
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
@@ -174,7 +176,8 @@ impl Partition {
         }
     }
 
-    /// Lets the reported flushed offset advance again once it has been frozen for [`MAX_HOLD`].
+    /// At the end of a move between log directories, the replica's reported flushed offset is frozen. Unfreezes the
+    /// offset if [`MAX_HOLD`] has passed, and otherwise schedules another check.
     pub(super) fn check_held_flushes(self: &Arc<Self>, state: &mut ReplicaState) {
         let Some(held) = state.held_flushes else { return };
         if self.core.now() >= held.until {
@@ -216,9 +219,9 @@ impl Partition {
         let path = target.files.partition_path(&self.topic, self.at.partition);
         target.files.check_case(&path)?;
         next.log.take_over(&state.log, path)?;
-        // Flush the copy, including its rename, before the replica's lock is released. Until the rename is durable, a
-        // crash restores the old log, which may need its journal entries. Only the lock keeps the journal from dropping
-        // those entries.
+        // Flush the copy, including its rename, before releasing the replica's lock. Until the rename is durable, a
+        // crash would bring back the old log, whose recovery may need its entries in the journal. Once the lock is
+        // released, the journal could drop those entries.
         if next.log.flushed_offset() < position.flushed
             && let Err(error) = next.log.flush(self.core.wall_time())
         {
@@ -242,8 +245,8 @@ impl Partition {
         Ok(Some(old_path))
     }
 
-    /// Copies the records appended since the last read, if they are few and in memory. Returns
-    /// whether the copy is complete.
+    /// Copies the last records of a move: those appended since the copy last read this log. Does so only if they are
+    /// few and in memory. Returns whether the copy now has all records.
     fn copy_last_records(&self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
         let end = state.log.log_end_offset();
         let now = self.core.wall_time();

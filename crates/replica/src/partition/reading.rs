@@ -20,7 +20,7 @@ enum Source {
     Nowhere,
     /// In the local log, within this range.
     Local(Range<Offset>),
-    /// In object storage. The offset is the local log start offset.
+    /// In object storage. The `Offset` is the local log start offset, from which records can be read locally.
     Remote(Arc<RemoteLog>, Offset),
 }
 
@@ -123,7 +123,7 @@ impl Partition {
         self.fetch(read)
     }
 
-    /// Validates a fetch. Returns its result without the records, and where to read the records from.
+    /// Validates a fetch. Returns the fetch result, still without records, and the [`Source`] to read the records from.
     fn check_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         let leader = match self.serving_leader(state, read.current_leader_epoch) {
             Err(FetchError::NotLeaderOrFollower) if read.allows_follower => {
@@ -164,7 +164,7 @@ impl Partition {
         let local_start = state.log.log_start_offset();
         let source = match state.tiered().filter(|log| read.fetch_offset < log.end.min(local_start)) {
             Some(log) => Source::Remote(Arc::clone(log), local_start),
-            // The read skips any gap between the remote and the local log.
+            // If the offset lies in a gap between the remote and the local log, read from the local start.
             None => Source::Local(read.fetch_offset.max(local_start)..upto),
         };
         Ok((fetched, source))
@@ -198,9 +198,9 @@ impl Partition {
         }
     }
 
-    /// Handles a failed read, and returns the error for the client. An I/O error takes the log
-    /// directory offline, as it does for a write. A corrupt batch only schedules the repair of its
-    /// segment. Running out of file descriptors also leaves the directory online.
+    /// Handles a failed read, and returns the error for the client. An I/O error takes the log directory offline, as it
+    /// does for a write, unless the error is a lack of file descriptors. A corrupt batch only schedules the repair of
+    /// its segment.
     pub(super) fn on_read_error(&self, error: &ReadError) -> FetchError {
         if let Some(base_offset) = error.corrupt_segment() {
             return self.on_corrupt_read(base_offset, error);

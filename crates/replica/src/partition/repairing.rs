@@ -45,7 +45,7 @@ impl Partition {
             return Ok(None);
         }
         let begun = state.log.begin_repair(base_offset, self.core.wall_time())?;
-        // `begin_repair` has flushed the log, and acks may be waiting for that flush.
+        // `begin_repair` has flushed the log. Report that progress, because acks may be waiting for it.
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
         self.state.mark_active();
@@ -89,8 +89,8 @@ impl Partition {
             && (offset < state.log.log_start_offset() || state.log.epoch_of(offset) == Some(epoch))
     }
 
-    /// Makes a follower stop following, so that it cannot join the ISR while it is replaced. Returns
-    /// false for a leader.
+    /// Makes a corrupt follower stop following, so that it cannot join the ISR while its files are replaced with a new
+    /// copy from the leader. Returns false for a leader.
     pub fn withdraw(self: &Arc<Self>) -> bool {
         let mut state = self.state.lock();
         state.is_withdrawn = !matches!(state.role, Role::Leader(_));

@@ -133,7 +133,8 @@ impl Partition {
         }
     }
 
-    /// Whether the segment that ends at `end` may have been replaced or deleted since `version`.
+    /// Whether the segment that ends at offset `end` may have been replaced or deleted during the scrub. `version` is
+    /// an earlier result of `file_version`, which is compared with the current one.
     fn has_changed(&self, version: (u64, u64, u64), end: Option<Offset>) -> bool {
         let state = self.state.lock_for_visit();
         state.file_version() != version
@@ -166,8 +167,9 @@ impl Partition {
         Ok(files)
     }
 
-    /// Records an I/O error of the scrub, but leaves the log directory online. Otherwise a bad sector that no client
-    /// reads would fail the broker after every restart.
+    /// Records an I/O error that the scrubber encountered, but leaves the log directory online. The scrubber reads data
+    /// that clients may never read. If its errors took the directory offline, one such bad sector would do so again
+    /// after every restart.
     fn on_scrub_error(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {
             return ScrubError::Retry(error.to_string());

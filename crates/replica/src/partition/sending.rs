@@ -101,8 +101,9 @@ impl StreamedReplica for Partition {
                 drop(state);
                 self.on_read_error(&error);
                 if let Some(send_stream) = send_stream {
-                    // The follower subscribes again. If it asked for an offset below the log start offset, the
-                    // rejection tells it where the log starts.
+                    // The read failed, so reject the subscription, which makes the follower subscribe again. If the
+                    // follower asked for an offset below the log start offset, the rejection tells it where the log
+                    // starts.
                     send_stream.reject_with_producers(key.subscription, code, log_start_offset, producers, None);
                 }
                 Ok(None)
@@ -128,11 +129,11 @@ impl Partition {
     fn limit(&self, leader: &LeaderRole, read: &FollowerRead) -> Result<SendLimit, SendDelay> {
         let now = self.core.now();
         if leader.machine.waits_for(read.key.broker, now) {
-            // This follower is not throttled, because producers' acknowledgements wait for it.
+            // The high watermark waits for this follower. Do not throttle it, because that would delay acks=all writes.
             return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
         }
-        // This follower is catching up. Its traffic may be delayed only while enough replicas are in sync. With too
-        // few, produce requests are rejected until the follower has joined the ISR.
+        // This follower is catching up. Its traffic may be delayed only while the ISR meets `min.insync.replicas`.
+        // Otherwise the catch-up is urgent, because acks=all writes are rejected until the follower has joined the ISR.
         let can_wait = leader.machine.check_append().is_ok();
         if can_wait && !read.may_catch_up {
             return Err(SendDelay::WindowFull);

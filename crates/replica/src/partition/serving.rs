@@ -13,11 +13,11 @@ use crate::{AppendError, FetchError};
 pub(crate) enum Certainty {
     /// This broker is certain that no other broker leads.
     Sure,
-    /// No controller responds, but every follower that could become leader has confirmed within the session timeout
-    /// that it still follows this leader. Another broker may have been elected after those confirmations, so clients
-    /// get only retriable errors.
+    /// No controller responds, but within the session timeout every follower that could become leader has confirmed
+    /// this leader. The replica keeps serving. It returns only retriable errors to clients, because another broker may
+    /// have been elected since the confirmations.
     Followed,
-    /// Another broker may have been the leader for some time.
+    /// This replica can no longer confirm that it is the leader. Another broker may have taken over some time ago.
     Lost,
 }
 
@@ -63,9 +63,9 @@ impl Partition {
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
-    /// Whether requests have to wait for the followers to confirm that this replica was still the leader at `since`.
-    /// The confirmation is needed only while no controller responds. Returns false if the replica can serve or reject
-    /// requests immediately.
+    /// While no controller responds, a leader relies on its followers to confirm that it still leads. Returns whether
+    /// requests have to wait until the followers confirm this for the time `since`. Returns false if the replica can
+    /// serve or reject requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };
@@ -85,8 +85,8 @@ impl Partition {
         }
     }
 
-    /// Ends this partition's subscriptions on a follower's older streams, once the follower subscribes on a new stream.
-    /// The older streams are broken, but this broker may not have noticed that yet.
+    /// Called when a follower subscribes on a new replication stream. Ends the follower's subscriptions to this
+    /// partition on older streams. Those streams are broken, even if this broker has not noticed that yet.
     pub(super) fn lose_earlier_streams(self: &Arc<Self>, state: &mut ReplicaState, newer: SubscriptionKey) {
         let Role::Leader(leader) = &state.role else { return };
         let is_earlier =

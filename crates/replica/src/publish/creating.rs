@@ -45,7 +45,8 @@ impl ReplicaManager {
         if !self.free_path(&directory, &path, at) {
             return None;
         }
-        // Discard the journal entries of any earlier replica of this partition, so that they are never replayed.
+        // Discard the journal entries of any earlier replica of this partition, so that a replay after a crash cannot
+        // write them into the new replica.
         let opened = match directory.files.journal().forget(at, Offset::MAX) {
             Ok(()) => {
                 let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
@@ -92,9 +93,10 @@ impl ReplicaManager {
         }
     }
 
-    /// Removes a replica that could not be opened, so that it can be copied from the leader again. A corrupt replica is
-    /// quarantined. An intact one whose files cannot be converted is renamed. Does nothing unless another broker leads
-    /// and this broker is in neither the ISR nor the ELR. Returns whether the replica's path is free.
+    /// Moves away a replica that could not be opened, so that it can be copied from the leader again. A corrupt replica
+    /// is quarantined. An intact replica whose file format cannot be converted is renamed. This happens only if another
+    /// broker is the leader, and this broker is in neither the ISR nor the ELR. Returns whether the replica's path is
+    /// free.
     fn discard_corrupt(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
         let mut corrupt = self.inner.corrupt.lock();
@@ -105,8 +107,8 @@ impl ReplicaManager {
         }
         let path = std::slice::from_ref(&replica.path);
         let is_gone = match replica.is_intact {
-            // The files are intact but cannot be converted. Rename them instead of deleting them, because they may be
-            // the only copy of the records, whatever the metadata says.
+            // The files are intact, but opening failed because their format cannot be converted. Rename them instead of
+            // deleting them: they may be the only copy of the records, even though the metadata names another leader.
             true => replica.directory.set_strays_aside(&self.inner.core, path),
             false => self.quarantine_replica(&replica.directory, at, &topic.name, &replica.path),
         };
@@ -151,8 +153,8 @@ impl ReplicaManager {
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 
-    /// If this partition's directory was found at startup without a topic id, returns the log directory that contains
-    /// it. The replica is created there, because the existing files may contain records.
+    /// Returns the log directory in which startup found a directory for this partition that has no topic id. The
+    /// replica must be created in that log directory, because the existing files may contain records.
     fn directory_of_incomplete(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
         let holds = |directory: &&Arc<Directory>| {
             let path = directory.files.partition_path(&name.topic, name.partition);
@@ -173,7 +175,8 @@ impl ReplicaManager {
         if self.inner.directories.len() == 1 {
             return online().next().cloned();
         }
-        // Use a cordoned directory only if all are cordoned. The controller assigns no new replicas to such a broker.
+        // A cordoned directory should get no new replicas, so use one only if all online directories are cordoned. That
+        // is rare, because the controller assigns no new replicas to such a broker.
         let any_is_open = online().any(|d| !d.is_cordoned());
         let online = || online().filter(|d| !any_is_open || !d.is_cordoned());
         // Use a full directory only if all directories are full.

@@ -9,8 +9,8 @@ use crate::ReplicaManager;
 use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
-    /// Counts and logs ISR changes. Call it before `delta` is applied to the leader replicas, because applying it makes
-    /// them forget why a follower left the ISR.
+    /// Counts and logs ISR changes. Call this before `delta` is applied to the leader replicas. Afterwards, a leader no
+    /// longer knows why a follower left the ISR.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let core = &self.inner.core;
         let me = self.inner.core.me();

@@ -68,7 +68,7 @@ impl ReplicaManager {
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
         });
-        // Skip failed log directories. Their replicas are renamed at the next startup.
+        // Skip failed log directories. The deleted topics' replicas in them are renamed at the next startup.
         for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
             let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
             let mut whole = Vec::new();
@@ -116,8 +116,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Takes a replica off the directory's list of replicas kept for undeletion. Returns `None`
-    /// unless the image assigns it to this broker and its original path is free.
+    /// Prepares the undeletion of a replica: frees its original path, and takes it off the directory's list of kept
+    /// replicas. Returns `None` if the image does not assign it to this broker, or if the path cannot be freed.
     fn take_kept(
         &self,
         directory: &Arc<Directory>,
@@ -138,12 +138,13 @@ impl ReplicaManager {
         if !self.free_path(directory, &path, at) {
             return None;
         }
-        // A directory without a topic id may still occupy the path, because `free_path` leaves it. Rename it now.
+        // `free_path` does not move a leftover directory that has no topic id. If one occupies the path, rename it as a
+        // stray, so that the kept replica can take its place.
         if exists(&path) && !directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)) {
             return None;
         }
         let kept = directory.kept.take(at)?;
-        // An operator may have removed the kept replica's directory.
+        // Skip the replica if its directory is gone, for example because an operator has removed it.
         exists(&files.kept_path(&kept)).then_some((name, kept))
     }
 
@@ -183,8 +184,9 @@ impl ReplicaManager {
         directory.set_strays_aside(core, &[path]);
     }
 
-    /// Reconciles the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes the replicas
-    /// that can no longer be undeleted. If the metadata expects a replica that is missing, adds it to `files_lost`.
+    /// Compares the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes those that can
+    /// no longer be undeleted. If the image lists this broker as holding a deleted partition whose files are missing,
+    /// adds the partition to `files_lost`, to be reported to the controller.
     pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {

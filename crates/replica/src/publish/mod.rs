@@ -80,16 +80,18 @@ impl ReplicaManager {
         for broker in &delta.brokers {
             let (old, new) = (before.broker(*broker), image.broker(*broker));
             let durability = |registration: &Arc<BrokerRegistration>| registration.log_durability;
-            // A change of another broker's registration affects the partitions that this broker leads. It affects those
-            // that this broker follows only if the other broker's `log_durability` has changed.
+            // When another broker's registration changes, update the partitions that this broker leads and that have a
+            // replica there. Update the ones that this broker follows only if that broker's `log_durability` has
+            // changed.
             let concerns_all = *broker == me || old.map(durability) != new.map(durability);
             let is_led = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| state.leader == Some(me));
             affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
         }
         self.reconfigure(delta, &before, image, &mut affected);
         self.inspect_disks_once(publishing, image);
-        // Mark the metadata as applied before creating new replicas, because creating thousands takes longer than the
-        // session timeout. This is safe because a replica that does not exist cannot be a stale leader.
+        // Report the image as applied before creating new replicas, because creating thousands takes longer than the
+        // session timeout. The report promises that no replica still leads under older metadata, and a replica that
+        // does not exist yet cannot break that promise.
         let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
@@ -222,8 +224,9 @@ pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<Lead
     Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
 }
 
-/// Returns the partition's durability under the current settings. `PartitionImage::durability` can differ: it is the
-/// weakest durability since the replicas registered, and the controller uses it after an unclean shutdown.
+/// Returns the partition's durability under the current settings. Do not confuse it with `PartitionImage::durability`,
+/// the weakest durability in effect since the replicas' brokers registered. The controller uses that value to decide
+/// whether an unclean shutdown may have lost records.
 fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
     match image.durability_of(&topic.name, &state.replicas) {
         Durability::Written => raftsman_replication::Durability::Written,

@@ -72,9 +72,9 @@ impl ReplicaManager {
         Some(partition)
     }
 
-    /// Finishes handling a corrupt follower that stopped replicating so that it can be replaced. If the follower has
-    /// left the ISR, an empty replica replaces it. Otherwise the follower resumes replicating. Returns whether the
-    /// follower was replaced. Blocks on disk I/O.
+    /// Finishes an attempt to replace a corrupt follower, which has stopped replicating so that it cannot join the ISR
+    /// meanwhile. If the follower has left the ISR, an empty replica replaces it. Otherwise the follower resumes
+    /// replicating. Returns whether the follower was replaced. Blocks on disk I/O.
     pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
         let publishing = self.inner.publishing.lock();
         let at = replica.at;
@@ -82,7 +82,8 @@ impl ReplicaManager {
         let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return false };
         let is_replaced = has_left_isr && self.is_ready_for_replacement(replica);
         if is_replaced {
-            // The journal is not replayed into quarantined files, so they are synced first.
+            // Sync the replica's files before they move. Recent appends may be durable only in the log directory's
+            // journal, and crash recovery does not replay the journal into quarantined files.
             replica.sync_files();
             self.end([at].into_iter());
             let findings = &self.inner.core.findings;

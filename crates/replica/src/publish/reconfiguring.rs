@@ -50,20 +50,21 @@ impl ReplicaManager {
         let (old, new) = (stream_count(before, config), stream_count(image, config));
         if old != new {
             tracing::info!("num.replica.fetchers changes from {old} to {new}");
-            // Replace all streams instead of adding or removing some. A leader rejects a subscription that moves from a
-            // newer stream to an older one.
+            // Replace all replication streams instead of adding or removing some. Otherwise a partition could be moved
+            // from a newer stream to an older one, and its leader would reject that subscription.
             self.inner.stop_streams();
             affected.extend(self.assigned(image));
         }
-        // Replicas that were opened at startup get their first settings here.
+        // Apply the settings to replicas whose partition is new in this image. These were opened at startup, before any
+        // metadata was available.
         for change in delta.partitions.iter().filter(|change| before.partition(change.at).is_none()) {
             let replica = self.inner.partitions.read().get(&change.at).cloned();
             replica.iter().for_each(update);
         }
     }
 
-    /// Applies the broker-wide settings (throttles, cordons), and returns the replicas whose own
-    /// settings may have changed.
+    /// Handles the `changed` settings of a topic or broker. Applies broker-wide settings such as throttles and cordons
+    /// directly, and returns the replicas whose own settings may have changed.
     fn reconfigure_broker_or_topic(
         &self,
         resource: &ConfigResource,

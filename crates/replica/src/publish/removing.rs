@@ -22,15 +22,17 @@ const NEWER_THAN_METADATA: &str = "they are assigned to other brokers, but the m
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
         let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
-        // If the delta deletes a partition that the image still has, its topic was undeleted under another name.
+        // Keep the files of a deleted partition that can still be undeleted. Also keep them if the image still has the
+        // partition, which means that its topic was already undeleted under another name.
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
         self.keep(deleted().map(|change| change.at).filter(may_return), image);
         self.delete(deleted().map(|change| change.at), "their topics were deleted");
         deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
     }
 
-    /// Deletes the given replicas if the image has reassigned them to other brokers. If the metadata is known to be
-    /// outdated, the replicas are kept but neither lead nor follow, so that they can be reassigned to this broker.
+    /// Deletes those of `replicas` that the image assigns to other brokers. If the metadata is known to be older than
+    /// this broker's logs, they may hold the only copy of their records. They are then kept, neither leading nor
+    /// following, so that they can be reassigned to this broker.
     pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
@@ -47,7 +49,7 @@ impl ReplicaManager {
         }
     }
 
-    /// The guard that can suspend deletion on this broker.
+    /// The guard that suspends the deletion of data on this broker, for example while its clock appears to be wrong.
     pub fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         self.inner.core.config.deletion_guard.as_deref()
     }
@@ -56,9 +58,9 @@ impl ReplicaManager {
         self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
     }
 
-    /// Renames the directories of the replicas that `delete_moved` kept while the metadata was outdated. Such a replica
-    /// is not deleted, because it may hold the only copy of its records if an unclean election chose an empty leader.
-    /// Blocks on disk I/O.
+    /// Renames the directories of the replicas that `delete_moved` kept while the metadata was outdated. They are not
+    /// deleted, because an unclean election may have given their partitions an empty leader. Such a replica then holds
+    /// the only copy of the records. Blocks on disk I/O.
     pub fn set_retained_aside(&self) {
         let publishing = self.inner.publishing.lock();
         let core = &self.inner.core;
@@ -87,7 +89,8 @@ impl ReplicaManager {
         self.inner.replicas().iter().find_map(|replica| {
             let epoch = replica.log_end().last_epoch;
             let state = image.partition(replica.at)?;
-            // A mirrored or restored log can have the epochs of another cluster.
+            // A leader epoch above the metadata's proves nothing for a mirrored or restored log, whose epochs may come
+            // from another cluster.
             let is_copied = image.mirrors.contains_key(&replica.at.topic_id)
                 || image.remote_logs.get(&replica.at).is_some_and(|log| log.last_epoch >= epoch);
             (epoch > state.leader_epoch && !is_copied).then(|| {
@@ -123,7 +126,7 @@ impl ReplicaManager {
         }
         let publishing = self.inner.publishing.lock();
         let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return };
-        // The metadata may have given these replicas another role meanwhile.
+        // Check each replica again, because new metadata may have changed its role since its divergence was found.
         let is_unchanged = |replica: &&Arc<Partition>| self.is_ready_for_replacement(replica);
         let reason = "their leaders have none of their records, as after an unclean election of an empty replica";
         self.set_aside(diverged.iter().filter(is_unchanged).map(|replica| replica.at).collect(), reason);
@@ -152,7 +155,8 @@ impl ReplicaManager {
     }
 
     fn set_aside(&self, strays: Vec<TopicIdPartition>, reason: &'static str) -> bool {
-        // Sync the replicas' files before renaming them, because the journal is not replayed into renamed directories.
+        // Sync the replicas' files before renaming their directories. Recent appends may be durable only in the log
+        // directory's journal, and crash recovery does not replay the journal into renamed directories.
         strays.iter().filter_map(|at| self.partition(*at)).for_each(|stray| stray.sync_files());
         let core = &self.inner.core;
         let ended = self.end(strays.into_iter());

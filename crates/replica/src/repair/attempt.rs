@@ -144,8 +144,8 @@ impl Attempt<'_> {
         is_worn
     }
 
-    /// Asks the other replicas, and then the object storage, for the missing offsets. A leader transfers its
-    /// leadership to the first in-sync replica that is intact.
+    /// Asks the other replicas, and then object storage, for the missing records. If this broker is the leader, it also
+    /// transfers the leadership to the first in-sync replica that reports no corruption.
     async fn fetch(&mut self, target: &Target) -> Result<Sources, Obstacle> {
         let core = &self.manager.inner.core;
         let state = &target.state;
@@ -229,8 +229,8 @@ impl Attempt<'_> {
         if !self.may_skip.as_ref().is_some_and(|allowed| allowed.start <= first.start && last.end <= allowed.end) {
             return Err(Obstacle::NoIntactCopy);
         }
-        // Discard the saved repair progress. If replacing the segment then fails, the next attempt starts over, and
-        // skips records only after a new operator request.
+        // Discard the saved progress before skipping records. If replacing the segment fails below, the next attempt
+        // then scans the segment again, and skips records only if the operator asks again.
         self.repair = None;
         let partition = Arc::clone(&target.partition);
         let skip = move |repair: &mut SegmentRepair| {
@@ -288,7 +288,8 @@ impl Attempt<'_> {
         if is_offline || !may_be_race {
             directory.log_failed(core, error);
         } else if matches!(error, LogError::Storage(error) if error.is_corruption()) {
-            // Corruption during a repair also counts towards the daily repair limit, which takes a bad disk offline.
+            // The repair itself ran into corruption. Count that as one more repair in this log directory, because a
+            // directory with too many repairs in a day is taken offline.
             core.findings.record_repair(directory.id, core.now());
             if let Some(state) = core.image().partition(partition.at) {
                 self.fail_worn_directory(partition, state);

@@ -123,7 +123,8 @@ impl ReplicaManager {
     async fn attempt_repair(&self, key: SegmentKey, may_skip: Option<Range<Offset>>) -> Vec<Range<Offset>> {
         let findings = &self.inner.core.findings;
         let mut repairs = findings.repairs.lock().await;
-        // Drops the unfinished repairs of replicas that have since been copied again from their leaders.
+        // Drop the unfinished repairs of replicas that no longer have any known corruption, for example because they
+        // were copied again from their leaders.
         repairs.retain(|(at, _), _| findings.has_any(*at));
         let mut attempt = Attempt { manager: self, key, repair: repairs.remove(&key), may_skip };
         let obstacle = match attempt.run().await {

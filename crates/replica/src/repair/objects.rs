@@ -16,8 +16,8 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 
-/// Repairs objects as they become due. Runs independently of segment repair, which an object storage outage
-/// must not delay.
+/// Repairs corrupt objects in tiered storage, each when its next attempt is due. This loop is separate from the repair
+/// of local segments, so that an object storage outage does not delay that repair.
 pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>) {
     let findings = &core.object_findings;
     loop {
@@ -59,8 +59,8 @@ impl ReplicaManager {
         outcome
     }
 
-    /// Makes one attempt to repair the object at `offset`. Returns the offset ranges that were
-    /// skipped, or why the object could not be examined.
+    /// Makes one attempt to repair the object in tiered storage that holds `offset`. Unrecoverable records are skipped
+    /// only within `may_skip`. Returns the skipped offset ranges, or why the object could not be examined.
     async fn repair_object(
         &self,
         at: TopicIdPartition,
@@ -123,7 +123,8 @@ impl ReplicaManager {
         }
         let replaced = partition.replace_object(repair).await;
         if replaced.is_err() {
-            // Rebuilding an index can depend on the next object, so check that object for corruption too.
+            // The replacement may have failed because the next object is corrupt too, since rebuilding an index can
+            // read that object. Examine it, so that any corruption there is found.
             drop(partition.examine_object(repair.offsets().end).await);
         }
         replaced.map_err(|error| Obstacle::Waiting(error.to_string()))

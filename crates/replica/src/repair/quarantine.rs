@@ -39,9 +39,9 @@ impl ReplicaManager {
         self.quarantined().map(describe).collect()
     }
 
-    /// Deletes expired quarantine entries. Also marks a quarantined replica as redundant once its last batch is
-    /// committed in the replica that replaced it. A redundant replica may be deleted early if the disk is full. Blocks
-    /// on disk I/O.
+    /// Deletes quarantined files that have expired. Also compares each quarantined corrupt replica with the new replica
+    /// that replaced it. Once the new replica has committed the old one's last batch, the old one is marked as
+    /// redundant, and may be deleted early if the disk is full. Blocks on disk I/O.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {

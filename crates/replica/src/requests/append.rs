@@ -8,9 +8,9 @@ use super::transactions::TransactionalBatch;
 pub enum Acks {
     /// `acks=0`: the producer gets no response.
     None,
-    /// `acks=1`: when the leader has written the records.
+    /// `acks=1`: the producer gets a response once the leader has written the records.
     Leader,
-    /// `acks=all` (-1): when the records are committed.
+    /// `acks=all` (-1): the producer gets a response once the records are committed.
     All,
 }
 
@@ -18,9 +18,8 @@ pub enum Acks {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppendOrigin {
     Client,
-    /// A client's batch that was in flight behind a rejected batch of the same producer: see
-    /// [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log has the
-    /// producer's preceding batch.
+    /// A client's batch that was already in flight when an earlier batch of the same producer was rejected (see
+    /// [`RejectedBatches`](crate::RejectedBatches)). It is appended only if the log has the producer's preceding batch.
     ClientAfterRejection,
     /// A client whose batch is part of a transaction.
     Transaction(TransactionalBatch),
@@ -112,8 +111,8 @@ impl AppendError {
             AppendError::Invalid { code, .. } => *code,
             AppendError::OutOfOrderSequence(_) => ErrorCode::OutOfOrderSequenceNumber,
             AppendError::InvalidProducerEpoch(_) => ErrorCode::InvalidProducerEpoch,
-            // Use `NotEnoughReplicas` because clients of all versions retry after it. The retry is verified with the
-            // transaction coordinator again, and gets the precise error.
+            // Clients of all versions retry after `NotEnoughReplicas`. The broker then verifies the retried batch with
+            // the transaction coordinator, which returns the precise error.
             AppendError::TransactionEnded => ErrorCode::NotEnoughReplicas,
             AppendError::UnknownProducer(_) => ErrorCode::UnknownProducerId,
         }

@@ -5,13 +5,13 @@ use raftsman_types::{LeaderEpoch, Offset};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorLog {
     pub leader_epoch: LeaderEpoch,
-    /// The `Mirror::epoch` in the settings that this replica currently applies.
+    /// The mirror topic's epoch (`Mirror::epoch`) in the metadata that this replica has applied.
     pub mirror_epoch: i64,
     pub start: Offset,
     pub high_watermark: Offset,
     pub end: Offset,
     pub has_open_transaction: bool,
-    /// Whether compaction has run on the log, although the topic is not compacted now.
+    /// Whether the log was compacted in the past, although the topic's `cleanup.policy` no longer includes `compact`.
     pub was_compacted: bool,
     /// Whether every in-sync follower has reported, in this leader epoch, that it has the whole log.
     pub is_replicated: bool,
@@ -24,11 +24,12 @@ pub enum MirrorChange {
     Append(Vec<RecordBatch>),
     /// Advances the log start offset to the source partition's, but not beyond the high watermark.
     AdvanceStart(Offset),
-    /// Resets an empty log to start at a later offset. The replica resigns, and leads again in the next leader epoch.
+    /// Resets an empty log to start at a later offset. The replica then resigns and leads again in a new leader epoch,
+    /// which makes its followers reset their logs too.
     BeginAt(Offset),
     AbortTransactions,
-    /// Quarantines the records from `common_end` on, and truncates the log to `to` or below. The
-    /// replica leads again in the next leader epoch.
+    /// Truncates the log to `to` or below, after saving the records from `common_end` on in quarantine. The replica
+    /// then resigns and leads again in a new leader epoch, which makes its followers truncate too.
     Rewind {
         common_end: Offset,
         to: Offset,

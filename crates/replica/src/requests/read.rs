@@ -76,7 +76,7 @@ pub struct Fetched {
     /// Whether the records are from object storage. Such a read ends at a block boundary, so waiting for the fetch's
     /// `min_bytes` would not return more data.
     pub is_remote: bool,
-    /// The size of the first batch of a local read, if that batch exceeds `max_bytes` and was not read.
+    /// Set if a read of the local log returned nothing because its first batch exceeds `max_bytes`: that batch's size.
     pub oversized_bytes: Option<usize>,
 }
 
@@ -118,8 +118,8 @@ pub enum FetchError {
         /// The log end offset.
         end: Offset,
     },
-    /// The high watermark of a new leader has not reached the start of its epoch, so the
-    /// partition's true high watermark may be higher (KIP-207).
+    /// The leader is new, and its high watermark is still below the first offset of its epoch. The previous leader may
+    /// have reported a higher offset, so responding now could make offsets go backwards (KIP-207).
     #[error("the leader is new and does not know the high watermark yet")]
     OffsetNotAvailable,
     /// The stored batch is corrupt, and no intact copy is known. The broker has logged instructions for the operator.

@@ -41,8 +41,8 @@ struct RejectedBatch {
 }
 
 impl RejectedBatches {
-    /// Returns the error of an earlier rejected batch if `batch` was in flight behind it. `batch`
-    /// may then be appended only if the log has the producer's preceding batch.
+    /// If `batch` was already in flight when an earlier batch of its producer was rejected, returns that rejection's
+    /// error. The caller may then append `batch` only if the log has the producer's preceding batch.
     pub fn rejection_before(&mut self, partition: &impl Hash, batch: &BatchHeader) -> Option<ErrorCode> {
         if self.rejections.is_empty() || !batch.has_producer_id() {
             return None;
@@ -69,12 +69,13 @@ impl RejectedBatches {
                 return;
             }
             (Some(error), _) if error.is_retriable() => error,
-            // This batch's error is not retriable, but the client will still retry the earlier rejected batch. Keep the
-            // earlier batch's error.
+            // This batch's error is not retriable, but an earlier batch was rejected with a retriable error and will be
+            // retried. Keep that error for the batches that are still in flight.
             (Some(_), Some(before)) => before.error,
             (Some(_), None) => return,
         };
-        // Keep the later sequence number, because batches that wait for their commits can fail in any order.
+        // Batches that wait for their commits can fail in any order. If a later batch has already been recorded as
+        // rejected, keep its sequence number.
         let sequence = match before {
             Some(before) if !before.is_before(batch) && before.producer_epoch == batch.producer_epoch => {
                 before.sequence
@@ -98,8 +99,8 @@ impl RejectedBatches {
 }
 
 impl RejectedBatch {
-    /// Whether `batch` was sent after this rejected batch, before the client knew of the rejection. Sequence numbers
-    /// wrap from 2³¹−1 to 0.
+    /// Whether `batch` was already in flight when this batch was rejected: it has the same producer epoch, and a
+    /// sequence number at most `MAX_IN_FLIGHT_RECORDS` later. Sequence numbers wrap from 2³¹−1 to 0.
     fn is_before(&self, batch: &BatchHeader) -> bool {
         let distance = batch.base_sequence.wrapping_sub(self.sequence) & i32::MAX;
         batch.producer_epoch == self.producer_epoch && (1..=MAX_IN_FLIGHT_RECORDS).contains(&distance)

@@ -8,7 +8,7 @@ pub struct TransactionalBatch {
     pub status: TransactionStatus,
     /// Whether the producer has a new epoch in each transaction (`transaction.version` 2).
     pub bumps_epoch: bool,
-    /// Whether the batch was in flight behind a rejected one: see
+    /// Whether the producer had already sent this batch when one of its earlier batches was rejected. See
     /// [`AppendOrigin::ClientAfterRejection`](crate::AppendOrigin).
     pub follows_rejection: bool,
 }
@@ -26,8 +26,9 @@ pub enum TransactionStatus {
     Unchecked,
 }
 
-/// The leader epoch and log position from before a transaction was verified with its coordinator. The append fails if a
-/// marker has ended the transaction after that position, because the batch would start a hanging transaction.
+/// The leader epoch and log position at the time when the leader asked the transaction coordinator to verify a
+/// producer's transaction. If a marker has ended the transaction since then, the append fails, because the batch would
+/// start a hanging transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionGuard {
     pub(crate) leader_epoch: LeaderEpoch,

@@ -29,7 +29,8 @@ impl CommitWaiters {
             self.sweep_at = self.waiting.len() * 2;
         }
         let (sender, receiver) = oneshot::channel();
-        // Offsets usually increase, but a duplicate batch waits for an old offset.
+        // Keep the queue sorted by offset. A new waiter usually belongs at the end, but the retry of an already
+        // appended batch waits for that batch's older offset.
         let position = self.waiting.iter().rposition(|(offset, _)| *offset <= last_offset).map_or(0, |i| i + 1);
         self.waiting.insert(position, (last_offset, sender));
         receiver

@@ -9,8 +9,8 @@ use raftsman_types::{DirectoryId, Offset, TopicIdPartition, WallTime};
 
 use crate::ReplicaConfig;
 
-/// The minimum scrub read rate. At this rate, the pass over a small log directory finishes before the scrub interval
-/// ends, and the thread sleeps until the next pass.
+/// The minimum read rate of a scrub. Reads are normally spread over the scrub interval. A small log directory is read
+/// at this rate instead, so its pass finishes early and the thread sleeps until the next pass.
 const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
 /// The fraction of the scrub interval in which a pass should finish. The remaining time is a margin for log growth and
 /// pauses.

@@ -1,11 +1,12 @@
-//! Finds replicas that the metadata assigns to this broker but that are not on its disks. Only the first image with
-//! this broker's registration is checked, because partitions that appear in later images are new.
+//! Finds replicas that the metadata assigns to this broker but that are not on its disks. Only the first metadata image
+//! that contains the broker's registration is checked, because partitions that appear in later images are new.
 //!
-//! A missing replica that may be in a failed log directory (KIP-858) stays offline. Otherwise an empty replica in
-//! another directory would silently replace its data. Any other missing replica was lost from a working directory, or
-//! was never created. Such a replica is not recreated while the metadata lists it as leader or in the ISR or ELR,
-//! because the empty replica could be elected leader. Instead the broker registers again and reports the replica as
-//! missing.
+//! A missing replica that may be in a failed log directory (KIP-858) stays offline. Recreating it in another directory
+//! would silently replace its data with an empty log.
+//!
+//! Any other missing replica was lost from a working directory, or was never created. It is not recreated while the
+//! metadata lists it as leader or in the ISR or ELR, because the empty replica could be elected leader. Instead the
+//! broker registers again and reports the replica as missing.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -29,8 +30,8 @@ enum ReplicaLocation {
 }
 
 impl ReplicaManager {
-    /// Whether the metadata expects this broker to have the records of replicas that are missing. If so, the broker
-    /// should register again, reporting those replicas, before it is unfenced.
+    /// Whether replicas are missing from disk although the metadata expects this broker to have their records. If so,
+    /// the broker should register again and report those replicas before it is unfenced.
     pub fn has_missing(&self) -> bool {
         self.inner.absent.is_missing_some.load(Ordering::Acquire)
     }
@@ -48,7 +49,8 @@ impl ReplicaManager {
         let mut missing = MissingReplicas::default();
         let mut in_failed = 0;
         let directory_names = LazyCell::new(|| self.replica_directory_names());
-        // A directory with the replica's name but another topic id may be that replica, with a corrupt id.
+        // Whether a replica on disk already has this partition's directory name. If that replica has another topic id,
+        // it may still be the missing replica, with its stored topic id corrupted.
         let is_taken = |name: &TopicPartition| directory_names.contains(OsStr::new(&name.to_string()));
         for at in self.assigned(image) {
             let Some((topic, state)) = image.topic(at.topic_id).zip(image.partition(at)) else { continue };
@@ -73,8 +75,8 @@ impl ReplicaManager {
             if absent.incomplete.contains(&name) && !has_existed {
                 continue;
             } else if has_existed || absent.gone.contains(&name) || is_taken(&name) || self.is_metadata_outdated() {
-                // If the metadata is outdated, a missing replica also counts as lost. It may have existed here and been
-                // reassigned to another broker after that metadata was written.
+                // With outdated metadata, even a replica that looks new is treated as lost. This broker may have had
+                // the replica, and deleted it after a reassignment that the metadata does not show.
                 if is_counted_on || state.last_known_leader == Some(me) {
                     self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);
@@ -118,7 +120,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether the replica's directory may be reported to the controller. Returns false while the
+    /// Whether this broker may tell the controller which log directory holds the replica. Returns false while the
     /// replica may be a stale copy, because the report would make that copy eligible to lead.
     pub(crate) fn may_report_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
         let mut displaced = self.inner.absent.displaced.lock();
@@ -128,7 +130,8 @@ impl ReplicaManager {
         !displaced.contains(&at) && !self.has_missing()
     }
 
-    /// Removes the recovery points of unopened replicas that no longer belong on this broker.
+    /// Removes the checkpointed recovery points of replicas that were not opened at startup, if `image` no longer
+    /// assigns them to this broker.
     fn forget_unassigned(&self, image: &MetadataImage) {
         let is_assigned = |name: &TopicPartition| {
             let state = image.topic_by_name(&name.topic).and_then(|topic| topic.partition(name.partition));
@@ -192,8 +195,9 @@ impl ReplicaManager {
         matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
     }
 
-    /// Returns where a missing replica may be. A replica is assumed to be in a failed log directory if there is one,
-    /// the replica was missing at startup, and the metadata names no directory for it.
+    /// Returns whether a missing replica may be in a failed log directory, given that one has failed. If the metadata
+    /// names the replica's directory, the replica may be there unless that directory is online. If the metadata names
+    /// no directory, the replica may be in a failed one only if it was already missing at startup.
     fn location_of(&self, at: TopicIdPartition, state: &PartitionImage, at_start: bool) -> ReplicaLocation {
         if self.offline_directories() == 0 {
             return ReplicaLocation::Nowhere;

@@ -22,7 +22,8 @@ use crate::settings::CurrentImage;
 
 enum Candidate {
     Open(Arc<Partition>),
-    /// A replica that was kept for undeletion, because its topic was deleted when the log directory was last in use.
+    /// A replica whose topic was deleted when its log directory was last in use. Its files were kept so that the topic
+    /// can be undeleted.
     Kept(Arc<Directory>, KeptPartition),
 }
 
@@ -136,8 +137,8 @@ fn choose(candidates: &[Candidate], state: Option<&PartitionImage>, me: BrokerId
     let Some(recorded) = candidates.iter().position(|candidate| Some(candidate.directory().id) == directory) else {
         return longest;
     };
-    // If another broker may become leader, keep the copy that the metadata names. As a follower, this broker would
-    // truncate the longer copy's extra records anyway.
+    // If another broker has the committed records, it may become the leader. This broker would then truncate the longer
+    // copy's extra records as a follower, so keep the copy in the directory that the metadata names.
     let may_follow = state.is_some_and(|state| state.holders().iter().any(|id| *id != me));
     if !may_follow && candidates[longest].extends(&candidates[recorded]) { longest } else { recorded }
 }
@@ -164,7 +165,8 @@ impl Candidate {
         }
     }
 
-    /// Whether `other` does not diverge from this log: it is empty, or its last epoch and end offset match this log.
+    /// Whether `other` is consistent with this log. That is true if `other` is empty, or if comparing its last leader
+    /// epoch and end offset with this log shows no divergence.
     fn agrees_with(&self, other: &Candidate) -> bool {
         if other.offsets().is_empty() {
             return true;
@@ -175,8 +177,8 @@ impl Candidate {
             && own.compare_with(end).is_ok_and(|it| matches!(it.logs, LogComparison::Agree))
     }
 
-    /// Whether this log extends `other`: it ends later, does not diverge, and has no records below the log start offset
-    /// of a non-empty `other`.
+    /// Whether this log continues `other`: it ends later and does not diverge. Unless `other` is empty, this log must
+    /// also not start earlier, because it would then bring back records that `other` has deleted.
     fn extends(&self, other: &Candidate) -> bool {
         let (own, others) = (self.offsets(), other.offsets());
         own.end > others.end && (others.is_empty() || own.start >= others.start) && self.agrees_with(other)

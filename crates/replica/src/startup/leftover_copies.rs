@@ -47,7 +47,8 @@ impl Replicas {
         let Some(to) = self.directories.iter().position(|directory| Arc::ptr_eq(directory, copy.directory())) else {
             return;
         };
-        // Only one move of a replica can continue.
+        // Startup may find several future replicas of one partition. Resume the move to the first, and discard the
+        // others. Also discard a future replica that is in the same log directory as the replica itself.
         let is_superseded = self.moves.copy_of(copy.at).is_some_and(|first| !Arc::ptr_eq(&first, &copy));
         if is_superseded || Arc::ptr_eq(replica.directory(), copy.directory()) {
             return self.discard(&copy, Some(&replica));
@@ -67,8 +68,8 @@ impl Replicas {
     }
 
     /// Replaces a lost replica with its future replica, so that fewer records have to be fetched from the leader.
-    /// Renames the future replica's directory to `path`, and returns its flushed offset. The adopted records only save
-    /// fetching: the cluster metadata does not assume that this broker has them.
+    /// Renames the future replica's directory to `path`, and returns its flushed offset. This is only an optimization:
+    /// the cluster metadata does not rely on this broker having the adopted records.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let directory = copy.directory();
         let flushed_offset = copy.snapshot().flushed_offset;

@@ -43,7 +43,7 @@ pub(crate) struct FoundReplicas {
     pub corrupt: BTreeMap<TopicIdPartition, CorruptReplica>,
     /// Copies of replicas that were moving between log directories.
     pub copies: Vec<Arc<Partition>>,
-    /// Replicas that are lost, although their log directory works.
+    /// Replicas whose data is lost, although the log directory that held them is still online.
     pub gone: BTreeSet<TopicPartition>,
     /// Replicas whose creation was interrupted when this broker was killed.
     pub incomplete: BTreeSet<TopicPartition>,
@@ -150,7 +150,8 @@ impl FoundReplicas {
         }
     }
 
-    /// Renames a corrupt replica's directory to mark it as a stray, if another log directory has an intact copy.
+    /// If a corrupt replica has an intact copy in another log directory, renames the corrupt replica's directory to
+    /// mark it as a stray.
     fn set_corrupt_duplicates_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
         let reason = "they are corrupt, and another log directory has a copy, which may be older";
@@ -169,7 +170,7 @@ impl FoundReplicas {
                 Entry::Vacant(place) => {
                     place.insert(partition);
                 }
-                // `resolve_duplicates` chooses between the copies once the metadata has arrived.
+                // A second copy of the partition. `resolve_duplicates` picks one once the metadata has arrived.
                 Entry::Occupied(_) => self.copies.push(partition),
             },
         }
@@ -260,9 +261,9 @@ impl OpenedDirectory {
     }
 
     /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was interrupted.
-    /// A missing replica counts as lost only if its recovery point is above 0, because a replica that was never flushed
-    /// may vanish in a power failure. A replica without a topic id counts as lost if it was flushed but is now empty,
-    /// or if it has records and may have unreplayed journal entries. Any other replica without a topic id is
+    /// A replica without a directory is lost only if it was ever flushed (its recovery point is above 0), because a
+    /// power failure may remove an unflushed one. A directory without a topic id is lost in two cases: it was flushed
+    /// but is now empty, or it has records and the journal may hold more that were not replayed. Otherwise it is
     /// incomplete.
     fn find_gone(
         &mut self,
@@ -306,7 +307,7 @@ fn close_logs(directory: &Arc<Directory>, replicas: &[Arc<Partition>]) -> Result
     }
     let tickets: Vec<&FlushTicket> = closing.iter().map(|(_, ticket)| ticket).collect();
     if let Err(error) = directory.files.sync_tickets(&tickets) {
-        // The error is only logged here, because `complete_close` gets it from each ticket.
+        // Logging is enough here: each log's flush ticket carries the error to `complete_close`.
         tracing::debug!(directory = %directory.path.display(), "the last sync failed: {error}");
     }
     for (replica, ticket) in closing {
@@ -325,7 +326,7 @@ fn keep_worst(worst: &mut Result<(), LogError>, error: LogError) {
     }
 }
 
-/// Closes all replicas and marks the directories as cleanly closed if that succeeded.
+/// Closes all replicas. Marks each log directory as cleanly shut down if all its logs were closed successfully.
 pub(crate) fn close(inner: &Replicas) -> bool {
     let replicas = inner.replicas_and_copies();
     let mut all_clean = true;

@@ -27,7 +27,7 @@ const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
 /// KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
 
-/// The size limit of a `pb::LeaderFrame` allows this many bytes for fields other than record batches.
+/// The extra bytes that the size limit of a `pb::LeaderFrame` allows for fields other than record batches.
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {
@@ -50,8 +50,8 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let mut was_connected = false;
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
-        // If this follower closed the stream itself, it may first observe the leader closing its end in response. Do
-        // not treat that as a failure.
+        // When this follower closes the stream, the leader closes its end too, and the follower may notice that first.
+        // The stream then looks broken, although it was closed on purpose. Do not treat that as a failure.
         let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
         connection.on_end();
         // Connections that break as soon as they are open count as failed attempts.
@@ -77,8 +77,8 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
     }
 }
 
-/// Waits for 50 to 100% of `backoff`, so that a leader's followers do not all reconnect together. Returns whether
-/// [`FetchStream::changed`] ended the wait early.
+/// Waits for a random 50 to 100% of `backoff`, so that a leader's followers do not all reconnect together. Returns true
+/// if the wait ended early because the stream changed, for example because the leader has a new address.
 async fn wait_to_reconnect(stream: &FetchStream, backoff: Duration) -> bool {
     let interrupted = async {
         tokio::time::sleep(MAX_UNINTERRUPTED_BACKOFF).await;

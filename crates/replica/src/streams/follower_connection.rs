@@ -27,8 +27,8 @@ pub(crate) struct FollowerConnection {
     credit: Credit,
     /// The partitions whose subscriptions were rejected. They subscribe again after a backoff.
     waiting: BTreeMap<TopicIdPartition, Arc<Partition>>,
-    /// When to check the followers in `waiting`. Frames that arrive meanwhile do not postpone the check, so
-    /// that a busy stream cannot delay it forever.
+    /// When to check whether the partitions in `waiting` may subscribe again. Incoming frames do not postpone the
+    /// check, so a busy stream cannot delay it forever.
     retry_at: Option<MonotonicTime>,
 }
 
@@ -56,7 +56,7 @@ impl FollowerConnection {
         FollowerFrames { stream: Arc::clone(&self.stream), generation: self.generation }
     }
 
-    /// Subscribes all partitions. Call it when the leader has responded.
+    /// Subscribes to all partitions of this stream. Call it once the leader has accepted the connection.
     pub fn on_connected(&mut self) {
         self.core.connection_opened(self.stream.leader);
         for partition in self.stream.connected() {
@@ -103,7 +103,7 @@ impl FollowerConnection {
         self.retry_at = (!self.waiting.is_empty()).then(|| self.core.now() + RETRY_TICK);
     }
 
-    /// Whether this connection must be closed.
+    /// Whether this connection must be closed, because a newer one replaces it or the stream was stopped.
     pub fn is_superseded(&self) -> bool {
         self.stream.is_superseded(self.generation)
     }

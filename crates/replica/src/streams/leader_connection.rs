@@ -59,8 +59,9 @@ impl LeaderConnection {
         for subscribe in frame.subscribe {
             self.open_subscription(&subscribe);
         }
-        // Process the response to the liveness probe last. It confirms this broker's leadership for all remaining
-        // subscriptions, so the frame's unsubscribes have to be applied first.
+        // Process the follower's response to the liveness probe last. The response confirms that this broker leads
+        // every partition to which the follower is still subscribed, so this frame's unsubscribes must be applied
+        // first.
         if frame.echo > 0 {
             send_stream.on_probe_response(frame.echo);
             self.manager.on_probe_response();

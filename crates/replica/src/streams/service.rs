@@ -31,8 +31,8 @@ impl ReplicaManager {
 }
 
 impl ReplicationService {
-    /// The service with its authorization check. The HTTP/2 server needs stream and connection windows
-    /// of at least 1 MiB, for the acks of many partitions.
+    /// Returns the gRPC server, wrapped in an authorization check. The HTTP/2 server that hosts it must have stream and
+    /// connection flow control windows of at least 1 MiB, so that the acks of many partitions fit.
     pub fn server(self, authorizer: Authorizer) -> Authorized<Server<ReplicationService>> {
         let manager = self.manager.clone();
         Authorized::new(Server(self), authorizer, move || manager.inner.core.image())

@@ -34,7 +34,8 @@ impl Credit {
         Credit { window: CreditWindow::new(min_bytes as usize), budget: Arc::clone(budget) }
     }
 
-    /// Returns the credit to send for a processed frame with `bytes` of records.
+    /// Called when the follower has processed a frame with `bytes` of records. Returns the flow control credit to grant
+    /// to the leader in return.
     pub fn on_processed(&mut self, bytes: usize, now: MonotonicTime) -> usize {
         let mut used = self.budget.used.lock();
         let of_others = *used - self.window.extra_bytes();

@@ -35,7 +35,8 @@ pub(super) struct FetchStreamState<R> {
     pub throttled: Allowances,
     /// The byte allowances of throttled subscriptions that have not been sent to the leader yet.
     pub allowances: BTreeMap<u32, pb::Allowance>,
-    /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
+    /// The value of `Throttle::follower_rate_changes` when the current byte allowances were granted. If that counter
+    /// differs, the follower's throttle rate has changed, and the allowances are revoked.
     pub rate_changes: u64,
     /// When this stream last got a share of the follower quota.
     pub allowed_at: MonotonicTime,
@@ -76,9 +77,9 @@ impl<R> FetchStreamState<R> {
     /// Takes the next frame. Returns `None` if no messages are queued and the credit to return is below `credit_due`.
     pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
-        // Send the acks and unsubscribes of a subscription only in a later frame than the subscription itself. The
-        // leader processes a frame's new subscriptions last, so it would ignore those messages in the same frame. An
-        // ignored ack might never be repeated.
+        // Hold back a subscription's acks and unsubscribes until an earlier frame has carried the subscription itself.
+        // The leader processes a frame's new subscriptions last, so it would ignore those messages in the same frame.
+        // An ignored ack might never be sent again.
         let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
         let subscribes = self.subscribe.len().min(MAX_PER_FRAME);
         frame.subscribe.extend(self.subscribe.drain(..subscribes));
@@ -88,8 +89,9 @@ impl<R> FetchStreamState<R> {
         frame.acks.extend(self.acks.extract_if(..unknown, |_, _| true).map(|(_, ack)| ack));
         frame.allowances.extend(self.allowances.extract_if(..unknown, |_, _| true).map(|(_, allowance)| allowance));
         if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_space.is_empty() {
-            // Respond to a probe only after all unsubscribes are sent. Otherwise the response would
-            // confirm the leadership of partitions that may already have a new leader.
+            // The leader takes a probe response as confirmation that it still leads every partition that this broker
+            // subscribes to. So respond only after all unsubscribes are sent, because those partitions may already have
+            // a new leader.
             frame.echo = self.probe.take().unwrap_or_default();
         }
         let says = frame.hello.is_some()

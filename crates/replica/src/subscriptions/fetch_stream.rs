@@ -21,7 +21,8 @@ pub(crate) struct FetchStream<O: StreamOwner> {
     state: Mutex<FetchStreamState<O::Replica>>,
     /// Wakes the task that sends frames.
     waker: AtomicWaker,
-    /// Wakes the stream's task when its address or its partitions have changed.
+    /// Wakes the task that connects to the leader, while it is idle or in a backoff. Notified when the leader's address
+    /// changes, a partition is added while disconnected, the broker registers again, or the stream is stopped.
     changed: Notify,
     housekeeping_queued: AtomicBool,
 }
@@ -187,8 +188,9 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
 
     /// Distributes up to `bytes` of the follower quota among streams with throttled subscriptions.
     ///
-    /// A leader sends at least one whole batch, however small its allowance is. Many small allowances would therefore
-    /// exceed the quota many times over, so the streams take turns if the quota is small.
+    /// Each stream gets an allowance: the bytes that its leader may send. A leader sends at least one whole batch,
+    /// however small the allowance is, so many small allowances would exceed the quota many times over. If the quota is
+    /// small, the streams therefore take turns instead of each getting a little.
     pub fn distribute_quota(mut streams: Vec<Arc<Self>>, mut bytes: usize) {
         streams.sort_by_cached_key(|stream| (stream.state.lock().allowed_at, stream.leader));
         for (served, stream) in streams.iter().enumerate() {
@@ -249,7 +251,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Gives the leader credit for `bytes` more of records.
+    /// Grants the leader flow control credit, which allows it to send `bytes` more bytes of records.
     pub fn return_credit(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.credit = state.credit.saturating_add(u32::try_from(bytes).unwrap_or(u32::MAX));
@@ -294,8 +296,9 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
     }
 
     /// Starts a connection and returns its generation, which identifies the connection. `hello` builds the first
-    /// message, which contains the broker epoch. It runs under the state's lock, so if the epoch changes afterwards,
-    /// `restart` is certain to close this connection.
+    /// message, which contains the broker epoch. `hello` runs under the state's lock, which `restart` also takes. A
+    /// broker epoch change therefore cannot be missed: either `hello` sees the new epoch, or `restart` closes this
+    /// connection.
     pub fn begin(&self, hello: impl FnOnce() -> pb::Hello) -> u64 {
         let mut state = self.state.lock();
         state.forget_connection();

@@ -23,14 +23,15 @@ impl<O: StreamOwner + TicksStreams<SendStream<O>>> FollowerStreams<O> {
         open.push(Arc::downgrade(send_stream));
     }
 
-    /// Sends a probe on every stream. The followers' responses let this broker keep serving as leader while it cannot
-    /// reach a controller.
+    /// Sends a probe on every stream. A follower's response confirms that the follower still treats this broker as the
+    /// leader. This lets the broker keep serving as leader while it cannot reach a controller.
     pub fn probe(&self) {
         self.open().iter().for_each(|send_stream| send_stream.request_probe());
     }
 
-    /// Tells each idle stream if another stream to the same follower has had appends. Otherwise the idle stream would
-    /// stop limiting its catch-up traffic, which would then compete with the busy streams for the follower's disks.
+    /// Tells each idle stream whether another stream to the same follower has had appends. A stream limits its catch-up
+    /// traffic only while there are appends. Without this call, an idle stream would catch up at full speed, and
+    /// compete with the busy streams for the follower's disks.
     pub fn share_appends(&self) {
         let (busy, quiet): (Vec<_>, Vec<_>) = self.open().into_iter().partition(|stream| stream.take_appended());
         let busy: BTreeSet<_> = busy.iter().map(|stream| stream.follower).collect();

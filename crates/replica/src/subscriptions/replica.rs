@@ -42,8 +42,8 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     /// The high watermark, the log start offset, and the offset up to which every replica has flushed. They are sent in
     /// a separate message when there are no records to send.
     fn watermarks(&self) -> pb::Watermarks;
-    /// Handles a follower's broken stream. The follower may still follow this leader and open
-    /// another stream.
+    /// Handles a broken stream, after which the follower may still follow this leader and open another stream. `probed`
+    /// is the send time of the last probe that the follower responded to.
     fn on_stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>);
 }
 

@@ -21,11 +21,12 @@ pub(super) struct SendStreamState<R> {
     /// For each subscription that the follower throttles, how many bytes the leader may still send.
     pub allowances: BTreeMap<u32, u64>,
     pub responses: VecDeque<pb::SubscriptionState>,
-    /// The total size of the producer states in `responses`, in bytes.
+    /// The total size in bytes of the producer state that the queued `responses` carry to the follower.
     pub response_bytes: usize,
     /// Subscriptions whose followers do not know the current high watermark.
     pub stale: Vec<u32>,
-    /// Whether to send the high watermarks of `stale` now, even without other data.
+    /// Whether the next frame must be sent now to carry the high watermarks of the `stale` subscriptions, even if there
+    /// is nothing else to send.
     pub tell_stale: bool,
     /// Flow control: how many more record bytes the follower accepts. It can be negative, because batches are not
     /// split.
@@ -38,14 +39,14 @@ pub(super) struct SendStreamState<R> {
 pub(super) struct Subscription<R> {
     pub partition: Arc<R>,
     pub next_offset: Offset,
-    /// Whether the subscription is queued for sending: it is in the `ready` queue, or is waiting for a disk read, a
-    /// quota or the limit on catch-up traffic.
+    /// Whether the subscription is already queued, so that it must not be queued again. It is then in the `ready`
+    /// queue, or is waiting for a disk read, a quota or the limit on catch-up traffic.
     pub ready: bool,
-    /// Whether the follower may still be catching up. If so, no producer is waiting for the records that are sent next,
-    /// and the limit on catch-up traffic applies to them.
+    /// Whether the follower may still be catching up. Its next records are then old ones that no producer is waiting
+    /// for, so they count against the limit on catch-up traffic.
     pub is_behind: bool,
-    /// How many background disk reads were made for the next records. At `MAX_COLD_READS`, the stream falls back to a
-    /// blocking read.
+    /// How many times the next records were missing from the page cache and had to be loaded in the background. At
+    /// `MAX_COLD_READS`, the stream falls back to a blocking read.
     pub cold_reads: usize,
     pub stale: bool,
 }
@@ -83,7 +84,8 @@ impl<R> SendStreamState<R> {
         while self.credit > 0 {
             let subscription = self.ready.pop_front().or_else(|| self.catch_up.next_waiting())?;
             if let Some(entry) = self.subscriptions.get_mut(&subscription) {
-                // Clear the flag before the read, so that a concurrent append queues the subscription again.
+                // Clear `ready` before the caller reads the log. An append during that read then sees the subscription
+                // as not queued, and queues it again.
                 entry.ready = false;
                 return Some(ReadySubscription {
                     subscription,

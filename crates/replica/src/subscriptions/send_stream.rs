@@ -79,7 +79,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         if state.closed {
             return false;
         }
-        // Always send the high watermark, because even a follower that has all records may have missed an update.
+        // Start with `stale: true`, so that the high watermark is sent. Even a follower that has all records may have
+        // missed an update of it.
         let partition = Arc::clone(partition);
         let accepted =
             Subscription { partition, next_offset: from, ready: true, is_behind: true, cold_reads: 0, stale: true };
@@ -87,8 +88,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         state.ready.push_back(subscription);
         state.stale.push(subscription);
         state.tell_stale = true;
-        // A leader without controller contact probes immediately, because it needs its followers'
-        // confirmation to keep serving.
+        // If no controller has responded recently, immediately ask the follower to confirm that it still follows (a
+        // probe). The leader needs that confirmation to keep serving.
         state.probe_requested |= self.owner.is_contact_stale();
         drop(state);
         self.waker.wake();
@@ -101,8 +102,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.waker.wake();
     }
 
-    /// Records the follower's response to a probe. Before it responds, a follower unsubscribes from all partitions for
-    /// which it no longer follows this leader.
+    /// Records the follower's response to a probe. The response confirms this leader for all remaining subscriptions,
+    /// because the follower first unsubscribes from the partitions for which it no longer follows this leader.
     pub fn on_probe_response(&self, probe: u64) {
         // `probe` is the probe's send time, echoed by the follower. Cap it at the current time in case the follower
         // sends a wrong value.
@@ -134,8 +135,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         compacted_upto: Option<Offset>,
     ) {
         if !producers.is_empty() && self.state.lock().response_bytes > MAX_QUEUED_BYTES {
-            // Too many producer states are queued, so send a retriable error instead. The follower
-            // soon subscribes again.
+            // Too many producer state snapshots are queued already. Reject with a retriable error and no snapshot
+            // instead, so that the follower subscribes again soon.
             return self.reject(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
         }
         let error_code = i32::from(error.code());
@@ -191,8 +192,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.appended.swap(false, Ordering::Relaxed)
     }
 
-    /// Records that another stream to the same follower had an append. This stream then keeps limiting its catch-up
-    /// traffic, as it does after its own appends.
+    /// Records that a partition on another stream to the same follower had an append. Catch-up traffic is limited while
+    /// new records are being replicated, so this stream keeps that limit in force, as after its own appends.
     pub fn appended_elsewhere(&self) {
         self.state.lock().catch_up.on_append(0, false);
     }
@@ -234,8 +235,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Sends the high watermarks that the follower does not know yet, and requeues the subscriptions that wait for a
-    /// quota or the catch-up window.
+    /// Sends the high watermarks that the follower does not know yet. Also retries the subscriptions that are held back
+    /// by a replication quota or by the limit on catch-up bytes in flight.
     pub fn tick(&self) {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
@@ -254,8 +255,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Makes the next tick recheck all subscriptions that wait for the catch-up window. Call it when a partition has
-    /// too few in-sync replicas, because that partition's catch-up must not be delayed.
+    /// Makes the next tick recheck all subscriptions that are held back by the limit on catch-up bytes in flight. Call
+    /// it when a partition has too few in-sync replicas, because that partition's catch-up must not be delayed.
     pub fn check_waiting(&self) {
         self.state.lock().catch_up.check_all();
     }
@@ -381,8 +382,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Loads a subscription's next records from disk on a blocking thread, because the calling thread serves other
-    /// subscriptions.
+    /// Loads a subscription's next records from disk. The load runs on a blocking thread, so that it does not delay the
+    /// stream's other subscriptions.
     fn read_from_disk(self: &Arc<Self>, subscription: u32, cold: ColdRead) {
         if !self.state.lock().hold(subscription) {
             return;

@@ -23,8 +23,9 @@ pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usi
         .clamp(1, node::MAX_REPLICA_FETCHERS)
 }
 
-/// Returns the number of streams to each leader. With more leaders, fewer streams per leader are enough to keep all
-/// threads busy. The result changes only when the number of leaders doubles, because each change reopens all streams.
+/// Returns the number of replication streams that a follower opens to each leader. With more leaders, fewer streams per
+/// leader are enough to keep all threads busy. Each change of the result reopens all streams, so the number of leaders
+/// is rounded up to a power of two.
 fn scale(fetchers: usize, brokers: usize) -> usize {
     let leaders = brokers.saturating_sub(1).next_power_of_two();
     (fetchers * MAX_UNSCALED_LEADERS).div_ceil(leaders).min(fetchers)
@@ -32,9 +33,9 @@ fn scale(fetchers: usize, brokers: usize) -> usize {
 
 /// The index of a partition's stream.
 ///
-/// The result has to be deterministic, because a leader rejects a subscription that moves to an older stream. The
-/// partition number modulo `streams` would be uneven: with three brokers, a leader has every third partition. Fibonacci
-/// hashing spreads such sequences evenly.
+/// A partition must always get the same stream, because the leader rejects its subscription on a stream that is older
+/// than the one it used before. The partition number modulo `streams` would be uneven: with three brokers, a leader has
+/// every third partition. Fibonacci hashing spreads such sequences evenly.
 pub(crate) fn stream_of(at: TopicIdPartition, streams: usize) -> usize {
     let [.., a, b, c, d] = at.topic_id.0.0;
     let position = u32::from_be_bytes([a, b, c, d]).wrapping_add_signed(at.partition).wrapping_mul(GOLDEN_STEP);

@@ -35,8 +35,8 @@ impl Wake for Woken {
 }
 
 impl Follower {
-    /// Starts a cluster in which broker 3 has missed all records, and subscribes to broker 1 as broker 3. The frame
-    /// size fits one batch.
+    /// Starts a cluster in which broker 3 has missed all records. The test then takes broker 3's place and subscribes
+    /// to the leader, broker 1. Each replication frame has room for one batch.
     fn behind(min_insync_replicas: u32) -> (Cluster, Follower) {
         let mut cluster = Cluster::configured(3, min_insync_replicas, |config| {
             (config.frame_bytes, config.catch_up_bytes) = (1000, BATCHES_IN_WINDOW as usize * 1000);

@@ -14,7 +14,7 @@ use super::moving_directories::broker::{A, Broker, create_topic};
 use crate::partition::Partition;
 use crate::{Acks, AppendOrigin};
 
-/// A topic count at which checkpoints are appended to `.changes` files instead of rewriting the checkpoint files.
+/// With this many topics, a checkpoint appends to the `.changes` files instead of rewriting the checkpoint files.
 const MANY: u128 = 30;
 const NEW: u128 = 9_999;
 

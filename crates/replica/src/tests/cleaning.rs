@@ -150,8 +150,8 @@ fn a_topic_that_is_not_compacted_stays_as_it_is() {
     let cluster = compacted(1);
     set_policy(&cluster, "delete");
     fill(&cluster, 1, 0..30);
-    // Enable compaction afterwards, to show that the cleaner was running and skipped the topic only because of its
-    // policy.
+    // Count the records while the policy is `delete`. Then switch to `compact` and wait for a compaction. That proves
+    // that the cleaner was running, and had skipped the topic only because of its policy.
     let before = table(&cluster, 1).1;
     set_policy(&cluster, "compact");
     fill(&cluster, 1, 30..31);

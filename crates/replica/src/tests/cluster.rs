@@ -124,8 +124,8 @@ impl Controller {
             return reject(ErrorCode::None);
         }
         if let Some(intact) = change.intact_replica {
-            // If the intact replica is the current leader, the sender is a follower that asks to leave the ISR. The
-            // tests that do this have only two replicas, so only the leader remains in the ISR.
+            // If the intact replica already leads, the request comes from a corrupt follower that asks to leave the
+            // ISR. The tests that do this have only two replicas, so the new ISR is just the leader.
             let isr = if current.leader == Some(intact) { vec![intact] } else { current.isr };
             self.elect(intact.0, &Vec::from_iter(isr.iter().map(|id| id.0)));
             return reject(ErrorCode::None);

@@ -47,7 +47,8 @@ fn lost(broker: &Broker) -> Vec<TopicIdPartition> {
     broker.replicas.manager().lost_replicas().into_iter().map(|(at, _)| at).collect()
 }
 
-/// Starts a broker with seven records. The first is deleted, and the last few are only in the journal.
+/// Starts a broker with seven records. The first record is deleted. The last few are durable only in the journal,
+/// because their segment file has not been synced.
 fn with_records() -> Broker {
     let mut broker = Broker::start();
     (0..7).for_each(|n| broker.produce(&n.to_string()));
@@ -250,7 +251,7 @@ fn the_oldest_topic_is_given_up_before_a_write_is_rejected() {
         }
         assert_eq!(lost(&broker), expected);
     }
-    // The loss is still reported after a restart.
+    // After a restart, the broker still reports that it discarded both deleted topics to free disk space.
     broker.restart(false);
     assert_eq!(lost(&broker), [THIRD, OTHER]);
     broker.change(|image| image.replay_record(&MetadataRecord::DropHolder { at: OTHER, broker: BrokerId(1) }));
@@ -274,8 +275,9 @@ fn a_full_disk_at_startup_does_not_cost_a_topic_that_was_undeleted_meanwhile() {
     assert_eq!(broker.values(), records);
 }
 
-/// The rollback moves the replicas of deleted topics into a directory that Kafka ignores. It does not remove them,
-/// because the topic may have been undeleted while the broker was down.
+/// The broker keeps the replicas of a deleted topic, so that the topic can be undeleted. A rollback to Kafka moves
+/// those replicas into a directory that Kafka ignores. It does not remove them, because the topic may have been
+/// undeleted while the broker was down.
 #[test]
 fn a_rollback_to_kafka_hides_kept_replicas() {
     let mut broker = with_records();

@@ -93,7 +93,7 @@ fn a_silent_follower_delays_a_deletion_until_it_is_fenced() {
     let mut cluster = Cluster::start(3, 2);
     fill(&cluster, 1, 6);
     cluster.kill(3);
-    // The controller has not noticed the follower's failure yet.
+    // The controller has not noticed the follower's failure yet, so the request waits for the follower and times out.
     assert_eq!(delete(&cluster, 1, 5, SHORT), Err(DeleteRecordsError::TimedOut));
     assert_eq!(cluster.state(1).log_start_offset, 5, "the deletion continues");
     cluster.controller.fence(&[3]);
@@ -201,7 +201,7 @@ fn a_tail_of_an_epoch_that_its_leader_has_deleted_is_not_kept() {
     cluster.boot(1);
     await_in_sync(&cluster, 1);
     cluster.controller.elect(1, &[1, 2]);
-    // The producer never received a response and retries.
+    // The producer never received a response, and retries. Its batch was truncated, so this is not a duplicate.
     let again = append_first(&cluster, 1);
     assert_eq!((again.duplicate, again.last_offset), (false, 4));
 }

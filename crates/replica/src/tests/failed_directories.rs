@@ -108,8 +108,9 @@ impl Rig {
         let missing = node.0.missing();
         assert_eq!(node.0.has_missing(), missing != MissingReplicas::default());
         if node.0.has_missing() {
-            // Act as the controller. When the broker registers again, it loses the leadership of the partitions whose
-            // replicas are missing. It is then re-elected for the replicas that it had never created.
+            // Do what the controller would do when the broker registers again and reports missing replicas. First
+            // remove the broker as leader of those partitions. Then re-elect it where the replica may simply never have
+            // been created (`unconfirmed`).
             let before = self.image.clone();
             for at in missing.gone.iter().chain(&missing.unconfirmed) {
                 assert_eq!(node.append(at.partition), Err(AppendError::NotLeaderOrFollower));

@@ -128,8 +128,8 @@ fn a_replica_corrupt_below_the_flushed_offset_is_reported_and_copied_again() {
     cluster.controller.fence(&[2]);
     let segment = cluster.path(2).join("orders-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&segment).unwrap();
-    // Corrupt the last batch, because corruption in an earlier batch would be repaired in place instead of copied
-    // again.
+    // Corrupt the last batch, so that broker 2 has to replicate the log from its leader again. Corruption in an earlier
+    // batch would be repaired in place.
     *bytes.last_mut().unwrap() ^= 0xff;
     std::fs::write(&segment, bytes).unwrap();
     cluster.boot(2);

@@ -37,7 +37,7 @@ fn a_leader_with_a_full_disk_rejects_only_writes() {
     assert!(written > 80, "only {written} records went in");
     let manager = cluster.manager(1);
     assert_eq!(manager.full_directories(), [cluster.path(1)]);
-    // Clients cannot write into the reserve, however small their batches are.
+    // The remaining space is reserved (`log.dirs.reserved.bytes`), so even the smallest client batches are rejected.
     for _ in 0..10 {
         assert!(matches!(cluster.produce(1, Acks::Leader, &["y"]), Err(AppendError::DiskFull { .. })));
     }
@@ -134,7 +134,8 @@ fn retention_frees_the_space_for_a_new_segment() {
     disk.set_capacity(Some(used));
     assert!(matches!(cluster.produce(1, Acks::Leader, &["y"]), Err(AppendError::DiskFull { .. })));
     assert_eq!(cluster.state(1).log_start_offset, 0);
-    // With `segment.ms=1`, every retention check tries to roll the segment before it deletes anything.
+    // With `segment.ms=1`, every retention check first tries to roll the segment, which fails on the full disk. The
+    // check must still go on to delete the old segments.
     let old = [("segment.ms", "1"), ("retention.ms", "1")];
     set(&[&small[..], &old[..]].concat());
     await_condition("records are taken again", || cluster.produce(1, Acks::Leader, &["y"]).is_ok());
@@ -228,7 +229,8 @@ fn unwritten_records_are_not_acked_as_written() {
     disk.set_capacity(None);
     cluster.committed(1, waiting, Duration::from_secs(60)).unwrap();
     assert_eq!(cluster.values(1), ["a", &value]);
-    // The buffered batch is written, so the leader has now switched to `durability=written`.
+    // The buffered batch has been written, so the leader has now switched to `durability=written`. Check that producing
+    // still works.
     cluster.produce(1, Acks::All, &["b"]).unwrap();
     assert_eq!(cluster.controller.offline(), []);
 }

@@ -73,7 +73,7 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
 
 #[test]
 fn the_journal_keeps_the_records_of_a_deleted_replica_until_it_is_closed() {
-    // The deletion begins before the journal rotation, or at one of its steps.
+    // Try each timing: the replica's deletion begins after 0 to 9 steps, so before or during the journal rotation.
     for steps in 0..10 {
         let mut broker = journalled();
         (0..steps).for_each(|_| broker.settle());
@@ -125,7 +125,8 @@ fn a_new_replica_does_not_get_the_records_of_an_earlier_one() {
         partition.leader_epoch = partition.leader_epoch.next();
     });
     broker.acked.clear();
-    // Write a long record, so that replaying the old replica's journal entries would overwrite part of it.
+    // Write a long record to the new replica. If the restart wrongly replayed the old replica's journal entries, they
+    // would overwrite part of this record.
     broker.produce(&"new".repeat(1000));
     broker.restart(true);
     broker.check("created again", "/a");
@@ -137,8 +138,8 @@ fn a_replica_that_moves_back_does_not_get_its_old_entries() {
     broker.writes_behind = false;
     broker.move_to("/b").unwrap();
     broker.finish_move();
-    // Rewrite the log. Once it has moved back to its first directory, the old journal entries there point to positions
-    // that now hold different records.
+    // Replace the log's records while it is in `/b`. The journal of `/a` still has entries for the old records. After
+    // the move back to `/a`, replaying those entries would overwrite the new records.
     let replica = broker.replicas.manager().partition(super::cluster::AT).unwrap();
     broker.change_partition(|partition| partition.leader = None);
     replica.truncate(1);

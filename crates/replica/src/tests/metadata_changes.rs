@@ -79,8 +79,8 @@ fn directories_in(broker: &Broker, path: &str) -> usize {
 #[test]
 fn leaderships_are_given_up_and_taken_over_without_touching_a_file() {
     let mut broker = leader_of_many(A);
-    // A first election flushes the files that were written when the logs were created, so that they are not counted
-    // below.
+    // The first election also flushes the files that were written when the logs were created. Run it before counting
+    // starts, so that those flushes are not counted.
     elect(&mut broker, 1);
     let before = broker.fs.changes();
     elect(&mut broker, 2);

@@ -90,8 +90,8 @@ fn a_flush_without_free_file_descriptors_is_repeated_until_it_succeeds() {
     let (cluster, memory) = with_memory(1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     await_rest(&memory);
-    // A batch of this size is buffered until the flush. So the append succeeds, and only the flush has to open the
-    // file.
+    // A batch of this size stays in memory until the flush. The append therefore succeeds without a free file
+    // descriptor, and only the flush has to open the file.
     let large = "b".repeat(100_000);
     memory.set_handles_left(0);
     let appended = cluster.manager(1).append(AT, batch(&[&large]), Acks::All, AppendOrigin::Client).unwrap();

@@ -148,8 +148,8 @@ fn a_directory_is_used_unless_one_of_its_own_files_could_not_be_written_back() {
     assert!(matches!(failed, Err(OpenError::NoDirectory)), "its replica would count as flushed");
 }
 
-/// A clock that acts as a barrier: the first threads to read the time wait for each other. A thread reads the clock
-/// when it opens a replica.
+/// A clock that proves that replicas are opened in parallel. Opening a replica reads the wall clock, and this clock
+/// blocks its readers until `together` of them have arrived.
 struct BarrierClock {
     together: usize,
     asked: Mutex<Vec<ThreadId>>,

@@ -89,7 +89,7 @@ fn await_in_sync(cluster: &Cluster, broker: i32) {
     await_condition("the broker is in sync", || cluster.controller.partition().isr.contains(&BrokerId(broker)));
 }
 
-/// Elects a broker, and returns what a consumer reads from it.
+/// Makes `broker` the leader, and returns what a consumer reads from it.
 fn read_from(cluster: &Cluster, broker: i32) -> Vec<String> {
     cluster.controller.elect(broker, &[broker]);
     await_condition("all records are committed", || {

@@ -69,14 +69,14 @@ fn a_position_from_before_all_known_epochs_diverges() {
         };
         cluster.manager(2).fetch(AT, read)
     };
-    // The log has no records of epoch `before`. That epoch counts as ending at offset 0, where the log's first epoch
-    // begins.
+    // Fetch with a leader epoch that is older than any in the log. The leader reports that this epoch ends at offset 0,
+    // where the log's first epoch begins.
     let before = LeaderEpoch(first.0 - 1);
     assert_eq!(fetch(1, before).unwrap().diverging, Some((before, 0)));
     assert_eq!(fetch(0, before).unwrap().diverging, None);
     assert_eq!(fetch(1, first).unwrap().diverging, None);
     assert_eq!(fetch(5, first).unwrap().diverging, Some((first, 1)));
-    // For an invalid epoch the client has to reset its position.
+    // A fetch with an invalid leader epoch gets `OffsetOutOfRange`, which makes the client reset its position.
     let none = fetch(0, LeaderEpoch(-2));
     assert!(matches!(none, Err(FetchError::OffsetOutOfRange { start: 0, end: 1 })), "{none:?}");
 }
@@ -300,8 +300,8 @@ fn short_sessions(config: &mut ReplicaConfig) {
     config.session_timeout = SHORT_SESSION;
 }
 
-/// Asserts that produce requests keep succeeding for several session timeouts. Some may fail, because on a busy machine
-/// the followers may confirm the leadership too late.
+/// Asserts that the leader keeps accepting records for several session timeouts. Single requests may fail: without a
+/// controller, the leader needs its followers to confirm that it still leads, and on a busy machine they may be late.
 fn assert_goes_on(cluster: &Cluster) {
     let (began, taken) = (std::time::Instant::now(), std::cell::Cell::new(0));
     await_condition("records are taken, session after session", || {
@@ -324,8 +324,9 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     let mut cluster = Cluster::configured(3, 2, short_sessions);
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
-    // Brokers 1 and 2 would be enough for `min.insync.replicas`. But once broker 3 stops confirming that broker 1
-    // leads, broker 1 cannot rule out that broker 3 was elected, and must stop serving.
+    // No controller is reachable, so broker 1 relies on its followers to confirm that it still leads. Without broker
+    // 3's confirmation, it cannot rule out that broker 3 was elected. It must then stop serving, although brokers 1 and
+    // 2 would satisfy `min.insync.replicas`.
     cluster.kill(3);
     await_condition("its last confirmation is too old", || {
         cluster.produce(1, Acks::Leader, &["a"]) == Err(AppendError::NotLeaderOrFollower)
@@ -386,7 +387,8 @@ fn without_controllers_no_final_errors_are_sent() {
         manager.fetch(AT, read).unwrap_err().error_code()
     };
     await_end_of_contact(&cluster);
-    // Both errors must be retriable, because a new leader may already exist and have the records that broker 1 lacks.
+    // A sequence gap and a fetch beyond the log end normally get non-retriable errors. Without a controller, both must
+    // get a retriable one, because a new leader may already exist and have the records that broker 1 lacks.
     assert_eq!((append(), beyond()), (ErrorCode::NotLeaderOrFollower, ErrorCode::NotLeaderOrFollower));
     await_condition("it is sure again", || {
         manager.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
@@ -405,8 +407,8 @@ fn waiting_producers_get_an_error_when_the_controller_is_lost() {
         tried.is_ok_and(|tried| appended.set(tried).is_ok())
     });
     let appended = appended.into_inner().unwrap();
-    // The follower is down, so the record cannot be committed. The wait must fail when the session expires, well before
-    // a client's default timeout of 30 seconds.
+    // The follower is down, so the record cannot be committed. The wait must fail when the broker's session with the
+    // controller expires, well before a client's default timeout of 30 seconds.
     let max_wait = Duration::from_secs(20);
     assert_eq!(cluster.committed(1, appended, max_wait), Err(AppendError::NotLeaderOrFollower));
 }
@@ -418,7 +420,8 @@ fn a_clean_stop_is_recorded_and_the_old_leader_epoch_is_not_resumed() {
     cluster.stop(1);
     cluster.boot(1);
     assert_ne!(cluster.manager(1).clean_shutdown_epoch().0, -1);
-    // The controller has not held a new election since the restart, so the broker asks it for a new leader epoch.
+    // The metadata still names the broker as leader, in the epoch from before its restart. The broker must not resume
+    // that epoch, so it asks the controller for a new one.
     await_condition("it leads", || cluster.state(1).role == ReplicaRole::Leader);
     assert_eq!(cluster.produce(1, Acks::All, &["b"]).unwrap().leader_epoch.0, 1);
     assert_eq!(cluster.values(1), ["a", "b"]);

@@ -21,8 +21,9 @@ fn write_alone(cluster: &mut Cluster, id: i32, records: &[(i32, &str)]) {
     }
 }
 
-/// Starts two brokers with one common record. Broker 2 writes `old` alone. The metadata is then rolled back, and broker
-/// 1 writes `new` alone. Returns broker 2's values once it has rejoined the ISR.
+/// Simulates a restore of the metadata from a backup, after which leader epochs can be used a second time. Both brokers
+/// start with the record "a". Broker 2 writes `old` while broker 1 is down, and then broker 1 writes `new` while broker
+/// 2 is down. Returns the values in broker 2's log once it has rejoined the ISR.
 fn rejoin(old: &[(i32, &str)], new: &[(i32, &str)]) -> Vec<String> {
     let mut cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();

@@ -58,7 +58,8 @@ fn put(cluster: &Cluster, producer: Option<i64>, key: &str, value: Option<&str>)
     })
 }
 
-/// Compacts on these brokers often enough to remove a transaction's records, and then its marker.
+/// Runs several rounds of compaction on `brokers`. Removing a transaction's records and then its marker takes more than
+/// one round.
 fn compact(cluster: &Cluster, brokers: &[i32]) {
     for _ in 0..4 {
         let upto = put(cluster, None, "filler", Some(""));

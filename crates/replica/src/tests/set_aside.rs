@@ -15,7 +15,7 @@ fn cluster(brokers: i32) -> Cluster {
     Cluster::configured(brokers, 1, |config| config.checkpoint_interval = Duration::from_millis(20))
 }
 
-/// The replica's renamed directories on a broker.
+/// Returns the directories on broker `id` that the test's replica was renamed to when it was deleted or set aside.
 fn set_aside(cluster: &Cluster, id: i32) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(cluster.path(id)).unwrap().map(|entry| entry.unwrap().path());
     entries.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with("orders-0.")).collect()

@@ -102,12 +102,13 @@ fn catching_up_is_no_faster_than_the_rate() {
     let value = "x".repeat(RATE / 32);
     for side in SIDES {
         let mut cluster = without_the_third();
-        // Write three seconds' worth of data at the throttled rate. The quota may have accumulated one second's worth
-        // in advance.
+        // Write as much as the throttle allows in three seconds. The quota may allow one second's worth as an initial
+        // burst.
         for _ in 0..96 {
             cluster.manager(1).append(AT, batch(&[&value]), Acks::Leader, AppendOrigin::Client).unwrap();
         }
-        // Commit those records, because broker 3 needs only the committed records to join the ISR.
+        // Commit the records above with an acks=all write. Otherwise broker 3 could join the ISR without copying them,
+        // because it needs only the committed records.
         cluster.produce(1, Acks::All, &["committed"]).unwrap();
         throttle(&cluster, side, replica(side), RATE as i64);
         let began = Instant::now();

@@ -90,7 +90,8 @@ fn the_last_transactions_marker_does_not_disturb_a_producer_with_a_new_epoch() {
     let gap = append(&cluster, (1, 5), asked, Epochs::Bumped);
     assert!(matches!(gap, Err(AppendError::OutOfOrderSequence(_))), "each transaction starts at 0: {gap:?}");
     append(&cluster, (1, 0), asked, Epochs::Bumped).expect("appended");
-    // The coordinator of the first transaction repeats its marker.
+    // The first transaction's marker is sent again while the second transaction is open. A marker's epoch must be
+    // higher than that of the records that it ends, so it is rejected and does not end the second transaction.
     assert_eq!(end(&cluster, 1, 0, Epochs::Bumped), Err(ErrorCode::InvalidProducerEpoch));
     assert_eq!(last_stable_offset(&cluster), 2);
     end(&cluster, 2, 0, Epochs::Bumped).expect("ended");

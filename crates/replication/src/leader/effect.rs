@@ -19,8 +19,9 @@ pub struct IsrProposal {
 }
 
 impl IsrProposal {
-    /// Creates a proposal that raises the partition's `leader_epoch` above `log_epoch`, the last epoch in a replica's
-    /// log. The proposed ISR is empty, so that a controller that is too old to know `log_epoch` rejects the request.
+    /// Creates a request that the controller raise the partition's `leader_epoch` above `log_epoch`, the last epoch in
+    /// a replica's log. The request has an empty ISR on purpose: an older controller that ignores the `log_epoch` field
+    /// then rejects the request, instead of treating it as an ISR change.
     pub fn for_epoch_above(log_epoch: LeaderEpoch, leader_epoch: LeaderEpoch) -> IsrProposal {
         IsrProposal {
             leader_epoch,

@@ -78,11 +78,11 @@ pub enum IsrResponse {
     Rejected(ErrorCode),
     /// The request reached no active controller.
     NotTaken,
-    /// The change may have taken effect, or may still do so.
+    /// The outcome is unknown: the ISR change may have taken effect, or may still do so.
     Unknown,
 }
 
-/// The input of a leader's state machine.
+/// An event that a partition leader's state machine handles.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LeaderEvent {
     /// The leader has written records.
@@ -94,7 +94,7 @@ pub enum LeaderEvent {
     Flushed {
         flushed_offset: Offset,
     },
-    /// A follower asks for records.
+    /// A follower subscribes to the partition, to replicate its records.
     Subscribed {
         request: SubscribeRequest,
         log_start_offset: Offset,
@@ -105,7 +105,7 @@ pub enum LeaderEvent {
     Acked {
         /// The subscription that the ack belongs to. The ack is ignored unless this subscription is still current.
         key: SubscriptionKey,
-        /// All records below this offset are written.
+        /// The follower has written all records below this offset, but may not have flushed them.
         written_offset: Offset,
         /// All records below this offset are on the follower's disk.
         flushed_offset: Offset,

@@ -67,7 +67,8 @@ pub struct Leader {
     isr: Isr,
     /// Replicas outside the ISR that may be elected without data loss (KIP-966).
     elr: Vec<BrokerId>,
-    /// `unclean.leader.election.enable` in the metadata. `None` if the controller's server.properties decides.
+    /// The value of `unclean.leader.election.enable` in the cluster metadata. `None` if it is not set there. The value
+    /// in the controller's server.properties, which this broker does not know, then applies.
     unclean_election: Option<bool>,
     /// A follower has reported a later leader epoch, so this leader was replaced.
     is_superseded: bool,
@@ -154,8 +155,9 @@ impl Leader {
         self.low_watermark
     }
 
-    /// Returns the lowest flushed offset of all followers, in sync or not, capped at the high watermark. Compaction
-    /// may remove tombstones below it. It is 0 until every follower has reported to this leader.
+    /// Returns the lowest flushed offset of all followers, in sync or not, capped at the high watermark. Every replica
+    /// has the tombstones below this offset, so compaction may remove them. Returns 0 until every follower has reported
+    /// its offset to this leader.
     pub fn replicated_offset(&self) -> Offset {
         let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
         followers
@@ -205,7 +207,8 @@ impl Leader {
             }
             LeaderEvent::Unsubscribed { key } => self.end_subscription(now, key, |_| None, effects),
             LeaderEvent::StreamBroken { key, probed } => {
-                // Keep the time of the last acknowledged probe, because the follower may reconnect in a moment.
+                // A response to a probe confirms that this broker is still the leader. Keep the time of the follower's
+                // last confirmation, because only the stream has broken and the follower may reconnect in a moment.
                 self.end_subscription(now, key, |before| probed.max(before), effects);
             }
             LeaderEvent::FollowerDiskFull { key } => self.on_follower_disk_full(now, key, effects),
@@ -225,7 +228,8 @@ impl Leader {
         alive.map(|replica| replica.log_start().unwrap_or(UNKNOWN_START)).fold(Offset::MAX, Offset::min)
     }
 
-    /// Recomputes the low watermark. It can also fall: a returning broker still has the records deleted in its absence.
+    /// Recomputes the low watermark, the lowest log start offset of all live replicas. The low watermark can also fall,
+    /// because a broker that comes back still has the records that were deleted while it was down.
     fn move_low_watermark(&mut self, effects: &mut Vec<LeaderEffect>) {
         let to = self.followers_low_watermark().min(self.durable_start);
         if to != self.low_watermark {
@@ -353,7 +357,8 @@ impl Leader {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         replica.key = None;
         replica.probed_before = probed(replica.probed_before);
-        // If the follower was about to join the ISR, the high watermark now stops waiting for it.
+        // The high watermark also waits for a subscribed follower that is about to join the ISR. Without its
+        // subscription the follower no longer holds the high watermark back, so try to advance it.
         self.advance_high_watermark(now, effects);
     }
 

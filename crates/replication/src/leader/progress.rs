@@ -13,14 +13,14 @@ pub(super) struct ReplicaProgress {
     pub broker_epoch: BrokerEpoch,
     /// Whether the metadata allows the replica in the ISR.
     pub eligible: bool,
-    /// See [`ReplicaView::is_spare`](super::ReplicaView::is_spare).
+    /// Whether the replica stays out of the ISR because its broker is demoted and the ISR is large enough without it.
     pub is_spare: bool,
     /// The follower's current subscription. Acks for other subscriptions are ignored.
     pub key: Option<SubscriptionKey>,
     /// The newest subscription so far, even if it has ended. It is used to reject a delayed request from an earlier
     /// stream, which would otherwise replace a newer subscription.
     pub newest: Option<SubscriptionKey>,
-    /// The send time of the last probe that the replica responded to on an earlier, now broken stream.
+    /// When this leader sent the last liveness probe that the replica responded to before its previous stream broke.
     pub probed_before: Option<MonotonicTime>,
     /// The offsets that the replica acked in this leader epoch, and under which broker epoch.
     acked: Option<AckedOffsets>,
@@ -46,11 +46,12 @@ const NEAR: Duration = Duration::from_millis(250);
 /// reaches a [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have
 /// to wait for the next flush.
 const NEAR_ACKS: u32 = 3;
-/// The high watermark never waits for a joining follower that lags by more than this time. With such a follower in the
-/// ISR, every acks=all request would take at least as long.
+/// A follower that lags by more than this time never counts as about to join the ISR, so the high watermark does not
+/// wait for it. With such a follower in the ISR, every acks=all request would take at least this long.
 const MAX_NEAR: Duration = Duration::from_secs(5);
-/// How long the high watermark waits for a joining follower: this margin, plus twice the time that the follower took to
-/// reach its last `LogEndMark`. The wait should suffice to replicate the records appended since that mark.
+/// When a follower is about to join the ISR, the high watermark waits for it to catch up. The wait is this margin plus
+/// twice the time that the follower took to reach its last `LogEndMark`. That should be enough to replicate the records
+/// appended since the mark.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
 /// A sample of the leader's log end offset, taken at `at`, that measures a follower's lag. Once the follower reaches
@@ -59,7 +60,7 @@ const JOIN_MARGIN: Duration = Duration::from_millis(250);
 struct LogEndMark {
     end: Offset,
     at: MonotonicTime,
-    /// The number of acks since `at`.
+    /// The number of acks that the follower has sent since the sample was taken.
     acks: u32,
 }
 
@@ -108,7 +109,7 @@ impl ReplicaProgress {
         self.newest = Some(key);
         self.disk_full = false;
         if self.acked.is_some_and(|acked| acked.broker_epoch != key.broker_epoch) {
-            // The broker has restarted, so earlier probe responses no longer count.
+            // The follower's broker has restarted, so its earlier probe responses no longer confirm this leadership.
             self.probed_before = None;
         }
         self.acked = Some(AckedOffsets { broker_epoch: key.broker_epoch, written, flushed, log_start });
@@ -141,8 +142,9 @@ impl ReplicaProgress {
         })
     }
 
-    /// Returns the send time of the last probe that the replica acknowledged as a follower of this leader.
-    /// `None` if it has not acked anything under its current broker epoch.
+    /// Returns when this leader sent the last liveness probe that the replica has responded to. The response proves
+    /// that the replica still followed this leader then. `None` if it has not acked anything under its current broker
+    /// epoch.
     pub fn followed(
         &self,
         durability: Durability,
@@ -186,8 +188,8 @@ impl ReplicaProgress {
     /// Whether a follower is so close to the leader that the high watermark should wait for it to join the ISR. `took`
     /// is the time, and `acks` the number of acks, that the follower needed to reach its last [`LogEndMark`].
     fn is_near(&self, took: Duration, acks: u32) -> bool {
-        // If the catch-up time has stopped shrinking, only network and disk latency remain, and the follower will not
-        // get closer.
+        // If the follower took at least 80% as long for this mark as for the previous one, it has stopped getting
+        // closer. Its remaining lag is network and disk latency.
         let gets_no_nearer = || self.last_span.is_some_and(|last| took * 5 >= last * 4);
         took <= NEAR || (took <= MAX_NEAR && (acks <= NEAR_ACKS || gets_no_nearer()))
     }

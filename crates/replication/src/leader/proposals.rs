@@ -155,8 +155,9 @@ impl Leader {
         match error {
             ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest | ErrorCode::OperationNotAttempted => {
                 if pending.unknown_at.is_some_and(|at| now.since(at) < lifetime) {
-                    // Only the latest attempt was rejected. An earlier attempt that got no response may still take
-                    // effect, so keep the proposal pending until `isr_request_lifetime` has passed.
+                    // The controller rejected the latest attempt of this proposal, but an earlier attempt that got no
+                    // response may still take effect. Keep the proposal pending until that attempt's
+                    // `isr_request_lifetime` has passed.
                     pending.resend_at = Some(now + self.settings.isr_retry);
                     return;
                 }

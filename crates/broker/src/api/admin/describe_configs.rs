@@ -32,7 +32,8 @@ pub async fn handle(
     let image = ctx.state.metadata().load();
     let synonyms = request.include_synonyms;
     let documentation = request.include_documentation;
-    // Duplicate resources are removed to bound the response: four request bytes can return about 60 KB of configs.
+    // Describe each resource only once. Otherwise a small request could cause a huge response, because a four-byte
+    // entry can return about 60 KB of configs.
     let mut seen = HashSet::new();
     let once = request.resources.into_iter().filter(|r| seen.insert((r.resource_type, r.resource_name.clone())));
     let results = once.map(|resource| {
@@ -209,7 +210,7 @@ impl<S: Node> Description<'_, S> {
             None => at_start().or_else(|| layers.first().map(|layer| layer.value.clone())),
         };
         let key = key_of(name);
-        // As in Kafka, a setting that can only be set dynamically has no default among its synonyms.
+        // As in Kafka, omit the default value from the synonyms if the setting can only be set dynamically.
         let has_default = key.is_none_or(|key| key.update != ConfigUpdate::OnlyRunning);
         let named = layers.iter().filter(|layer| layer.source != ConfigSource::DefaultConfig || has_default);
         self.entry(Str::copy_from(name), key, value, named.collect())

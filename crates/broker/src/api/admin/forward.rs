@@ -113,10 +113,10 @@ pub(crate) async fn ask<R: Forwarded>(
     Ok(Ok(response))
 }
 
-/// Whether this node relies on the controller to check the caller's permissions.
+/// Whether the controller has to check the caller's permissions for a forwarded request.
 ///
 /// # Errors
-/// The caller needs authorization, but the controller may run a release without ACLs, which would allow everything.
+/// The check is needed, but the controller may run an older release without ACLs, which would allow the request.
 pub(super) fn needs_authorizer(
     authorizer: &Authorizer,
     image: &MetadataImage,

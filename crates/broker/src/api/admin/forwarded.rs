@@ -97,8 +97,8 @@ impl Forwarded for CreateTopicsRequest {
         self.timeout_ms
     }
 
-    /// Builds a response without the topics' configs. The partition counts are left out too, because a missing count is
-    /// how clients recognize that the configs are missing.
+    /// Builds a response without the topics' configs. It also omits the partition counts, because clients take a
+    /// missing count to mean that the configs are unavailable.
     fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
         let topics = self.topics.iter().zip(results).map(|(topic, result)| {
             let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();
@@ -352,7 +352,7 @@ impl Forwarded for AlterPartitionReassignmentsRequest {
 
     fn build_response(&self, _version: i16, results: Results<'_>) -> AlterPartitionReassignmentsResponse {
         let (error_code, error_message) = next(results);
-        // Java's client reports the error only if the response lists every partition.
+        // List every requested partition, because the Java client does not report the error otherwise.
         let partition = |wanted: &ReassignablePartition| ReassignablePartitionResponse {
             partition_index: wanted.partition_index,
             error_code,

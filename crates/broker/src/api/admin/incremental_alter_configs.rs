@@ -51,7 +51,7 @@ pub async fn handle(
 
 fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, validate_only: bool) -> Result<(), Outcome> {
     let invalid = |message: String| Outcome::of(ErrorCode::InvalidRequest, message);
-    // In Kafka, controllers require a different permission than brokers.
+    // As in Kafka, changing log levels requires ClusterAction on a controller, but AlterConfigs on a broker.
     let operation = if ctx.state.is_controller() { Operation::ClusterAction } else { Operation::AlterConfigs };
     if !ctx.is_authorized(operation, Resource::Cluster) {
         return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.denial_message()));

@@ -50,7 +50,7 @@ fn names(ctx: &Context, resource_type: ConfigResourceType) -> Vec<Str> {
     let image = ctx.state.metadata.load();
     match resource_type {
         ConfigResourceType::Topic => image.topic_ids.keys().map(|name| Str::copy_from(name)).collect(),
-        // Every broker has loggers, even if no level was ever set.
+        // List every broker as a logger resource too, even if none of its log levels was ever changed.
         ConfigResourceType::Broker | ConfigResourceType::BrokerLogger => {
             ClusterView::new(ctx, &image).brokers().map(|(broker, _)| Str::from(broker.id.to_string())).collect()
         }

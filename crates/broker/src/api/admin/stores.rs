@@ -27,7 +27,7 @@ pub(super) fn rejected<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item
     let changes = all.find(|c| c.resource_type == ConfigResourceType::Broker.code() && c.resource == own_id)?;
     let named: Vec<_> = changes.values.into_iter().filter(|(key, _)| listener::is_store(key)).collect();
     let image = ctx.state.metadata().load();
-    // No file is opened for an unauthorized or invalid request, which the controller will reject.
+    // Do not open any keystore or truststore for an unauthorized or invalid request. The controller will reject it.
     let is_allowed = ctx.authorizer().permits(&image, &ctx.caller, Operation::AlterConfigs, Resource::Cluster);
     let is_valid = |(key, value): &(&str, Option<&str>)| {
         value.is_none_or(|value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Broker).is_ok())

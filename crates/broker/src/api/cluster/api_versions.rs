@@ -12,8 +12,8 @@ use raftsman_types::{ErrorCode, StableSort};
 
 use crate::api::{CloseReason, Context, Node};
 
-/// The first version whose response lists features with a minimum level of 0 (KIP-584). Older clients reject such
-/// features.
+/// The first ApiVersions version whose response may list features with a minimum level of 0 (KIP-584). Older clients
+/// reject a response that lists such a feature.
 const FEATURE_LEVEL_ZERO_FROM: i16 = 4;
 
 /// Responds with the supported APIs and features, or with an error if the client expected another broker or cluster.

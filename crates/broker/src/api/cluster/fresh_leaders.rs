@@ -8,7 +8,8 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// Metadata requests on connections younger than this never wait for new leaders, so that bootstrapping is not delayed.
+/// A Metadata request may be delayed until a failed leader is replaced, but only on a connection at least this old. A
+/// client on a newer connection is probably bootstrapping, and should not be delayed.
 const MIN_REFRESH_CONNECTION_AGE: Duration = Duration::from_secs(1);
 /// A client may notice a dead leader before this broker does. This is how long a metadata refresh waits for the broker
 /// to notice too. A killed process needs some tens of milliseconds to close its connections.
@@ -41,8 +42,8 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }
-        // The first wait lasts only `LOSS_DETECTION_WAIT`. The loop then checks whether this broker has lost its
-        // connection to a leader.
+        // Losing the connection to a leader does not change the image, so it does not end this wait. Wake up once after
+        // `LOSS_DETECTION_WAIT` to check for such a loss.
         let next_look = if asked_at.elapsed() < LOSS_DETECTION_WAIT { LOSS_DETECTION_WAIT } else { limit };
         if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();

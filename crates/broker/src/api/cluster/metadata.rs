@@ -24,7 +24,8 @@ const LISTENER_NOT_FOUND_FROM: i16 = 6;
 /// From this version on a topic's name may be null in responses.
 const NULL_NAME_FROM: i16 = 12;
 
-/// Responds from the cached image, after waiting for auto-created and other new topics to appear in it.
+/// Responds from the cached metadata image. If a requested topic is auto-created or was just created, first waits for
+/// the topic to appear in that image.
 pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, CloseReason> {
     let wanted = request.topics.filter(|topics| version > 0 || !topics.is_empty());
     let named = wanted.iter().flatten().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
@@ -42,7 +43,8 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         }
     }
     if wanted.is_some() {
-        // Do not wait for the leaders of unauthorized topics, because the delay would reveal that the topics exist.
+        // Wait for a topic's leaders only if the client may describe the topic. Otherwise the delay would reveal
+        // that the topic exists.
         named.retain(|(name, _)| {
             name.as_ref().is_none_or(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
         });
@@ -115,7 +117,8 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker>
         .collect()
 }
 
-/// How long Metadata responses still list a failed broker. The broker is not reported as any partition's leader.
+/// How long a broker stays in the broker list of Metadata responses after it has failed (see `brokers` for the reason).
+/// During that time it is not reported as any partition's leader.
 const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 
 /// Describes topics to one client.

@@ -35,8 +35,8 @@ pub(super) async fn handle(
     };
     let config = ctx.state.config();
     let (controller_id, brokers) = match config.listeners.iter().skip(1).find(|it| it.name == ctx.peer.listener) {
-        // The quorum stores each controller's address only for the first controller listener. On any other listener,
-        // this controller lists only itself, and forwards the client's requests to the active controller.
+        // The request arrived on a listener other than the first controller listener, so the other controllers'
+        // addresses for it are unknown. List only this controller, which forwards requests to the active one.
         Some(own) => {
             let broker_id = config.node_id.0;
             let host = Str::copy_from(&own.advertised_host);

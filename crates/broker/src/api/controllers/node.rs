@@ -44,8 +44,8 @@ impl Node for ControllerNode {
         &self.metadata
     }
 
-    /// Returns the client for the active controller, and creates it on the current runtime on first use. All requests
-    /// share that runtime, because a controller has one network thread.
+    /// Returns the client for the active controller. The first call creates the client on the current tokio runtime.
+    /// That is also the runtime of all later requests, because a controller has only one network thread.
     fn controller(&self) -> &ControllerClient {
         self.controller.get_or_init(|| {
             // `ControllerClient` needs a `BrokerStatus`. This node is not a broker, so it passes a placeholder.

@@ -13,8 +13,9 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// The size of the first read from a topic with `delivery.delay.ms`. Later reads grow as long as all batches read are
-/// due. Starting at full size would load a megabyte of records that are not due yet each time one batch becomes due.
+/// The size of the first read from a topic with `delivery.delay.ms`. The read size then grows for as long as every
+/// batch read is due for delivery. A full-size first read would load a megabyte of records that are not due yet, only
+/// to deliver the one batch that has become due.
 const FIRST_READ_BYTES: usize = 4 << 10;
 const READ_GROWTH: usize = 8;
 /// The longest time that a fetch sleeps before it rechecks a delayed batch. The wall clock or the topic's

@@ -139,8 +139,8 @@ pub async fn handle(
 /// with the transaction coordinator, and appends this request's batches.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
-    // `handle` has already looked up the transaction state, but an earlier request may have begun the transaction
-    // since.
+    // Look up the transaction state again, although `handle` already did. An earlier request on this connection may
+    // have begun the transaction while this request waited for its turn.
     let mut transactions = Transactions::of(ctx, &request, params.version);
     transactions.ask(ctx, params.version).await;
     append_all(ctx, request.topic_data, params, &transactions, Some(turn)).await
@@ -162,8 +162,8 @@ async fn append_all<'a>(
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), params.version);
-        // Copy the name to drop its reference to the request frame. The records can be modified in place only if they
-        // hold the sole reference to the frame.
+        // The topic name shares the request's buffer. Replace it with a copy, because the records can be modified in
+        // place only if nothing else references that buffer.
         let name = data.name.detached();
         drop(data.name);
         let appends = Vec::with_capacity(data.partition_data.len());
@@ -208,8 +208,8 @@ async fn append_all<'a>(
     appended
 }
 
-/// Takes the connection's turn to append, unless this request already has it. Later requests on the connection then
-/// cannot append while this request waits.
+/// A connection's produce requests append one at a time. Acquires that turn, unless this request already holds it, so
+/// that later requests cannot overtake this request while it waits.
 async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
     if turn.is_none() {
         *turn = Some(ctx.produced.queue.turn().await);
@@ -282,8 +282,8 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
         let Ok(appended) = append.outcome else { continue };
         let committed = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
         if let Err(error) = committed.await {
-            // This acks=1 write waited only because the broker is stopping. It counts as successful, because
-            // `min.insync.replicas` does not apply to acks=1.
+            // An acks=1 write waits for its commit only because the broker is stopping. Do not fail it for having too
+            // few in-sync replicas, because `min.insync.replicas` does not apply to acks=1.
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }

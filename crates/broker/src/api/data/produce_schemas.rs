@@ -81,7 +81,7 @@ impl Unchecked {
             let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
             batch.map(|batch| check.finish().map(|found| (batch, found)))
         });
-        // The task is cancelled only when the broker stops.
+        // The validation task is cancelled only when the broker stops, so send the client to another broker.
         Ok(checking.await.unwrap_or(Err(AppendError::NotLeaderOrFollower))?)
     }
 }
@@ -111,8 +111,8 @@ impl Validation {
     }
 
     async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRejection> {
-        // If the schema registry failed to catch up while this request was queued, reuse that error, so that queued
-        // requests do not each wait for another timeout.
+        // An earlier request may have failed to refresh the schema registry after this request arrived. Reuse its error
+        // in that case, so that the queued requests do not each wait for another timeout.
         let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
         let message = match failure {
             Some((_, message)) => message,
@@ -125,7 +125,8 @@ impl Validation {
                 }
             },
         };
-        // Clients of all versions retry after NOT_ENOUGH_REPLICAS, and know that nothing was written.
+        // The schema registry is unavailable. Return NOT_ENOUGH_REPLICAS, because clients of all versions retry after
+        // that error and know that nothing was written.
         Err(AppendRejection::because(ErrorCode::NotEnoughReplicas, &message))
     }
 }
@@ -134,7 +135,8 @@ impl From<Violation> for AppendRejection {
     fn from(violation: Violation) -> AppendRejection {
         let message = violation.to_string();
         match violation.fault {
-            // A process pause may have caused the timeout, so return NOT_ENOUGH_REPLICAS, which makes the client retry.
+            // Validation timed out, perhaps only because this process was paused, so the records may be valid. Return
+            // NOT_ENOUGH_REPLICAS, which makes the client retry.
             Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
             _ => AppendRejection {
                 code: ErrorCode::InvalidRecord,

@@ -16,10 +16,10 @@ use super::produce_rejection::{AppendRejection, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 
-/// From this version on a Produce request adds its partitions to the transaction. Older clients send
-/// AddPartitionsToTxn.
+/// The first Produce version in which the request itself adds its partitions to the transaction. Older clients send
+/// AddPartitionsToTxn first.
 const ADDS_FROM: i16 = 12;
-/// From this version on clients know TRANSACTION_ABORTABLE.
+/// The first Produce version whose clients understand the error TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 11;
 
 /// The verification state of a produce request's transactional batches.
@@ -71,9 +71,9 @@ impl Transactions {
 
     fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<BatchInTransaction>) {
         let is_checked = self.bumps_epoch || ctx.state.config.transactions.verifies_partitions;
-        // The log identifies an open transaction only by its producer id, which any consumer can see and could reuse.
-        // So if ACLs are enforced, the coordinator must confirm once per connection that the producer id belongs to the
-        // authorized transactional id.
+        // The log identifies an open transaction only by its producer id. Any consumer can see that id, and could use
+        // it to write into another user's transaction. So if ACLs are enforced, the coordinator must confirm once per
+        // connection that the producer id belongs to the transactional id that the client is authorized for.
         let is_confirmed = !ctx.authorizer().is_enforcing()
             || ctx
                 .produced
@@ -148,7 +148,8 @@ impl Transactions {
                 AppendRejection::because(*code, "the partition does not belong to an open transaction of the producer"),
             ),
             Some(Err(code)) => Err((*code).into()),
-            // The partition was created after the request's transactions were looked up, so the client has to retry.
+            // The partition did not exist yet when this request's transactional batches were verified. Return a
+            // retriable error, so that the client sends the batch again.
             None => Err(ErrorCode::NotEnoughReplicas.into()),
         }
     }
@@ -188,9 +189,11 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // The coordinator denied this broker's request. The client is not at fault, so it gets no authorization error.
+        // This broker was not authorized to send its request to the transaction coordinator. The client is not at
+        // fault, so it does not get an authorization error.
         ErrorCode::ClusterAuthorizationFailed => ErrorCode::InvalidTxnState,
-        // Clients of all versions retry after NOT_ENOUGH_REPLICAS, without asking for metadata first.
+        // Report temporary failures as NOT_ENOUGH_REPLICAS, because clients of all versions retry after that error
+        // without refreshing their metadata first.
         ErrorCode::ConcurrentTransactions
         | ErrorCode::NetworkException
         | ErrorCode::CoordinatorLoadInProgress

@@ -20,12 +20,11 @@ const FIRST: i32 = 0;
 const NONE: i32 = -1;
 /// A session that has been idle for this long may be evicted when the cache is full.
 const IDLE: Duration = Duration::from_secs(120);
-/// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
-/// would otherwise cause a scan each time.
+/// The minimum interval between scans for idle sessions to evict. While the cache is full, clients that got no session
+/// ask for one in every fetch, and each of these fetches would otherwise cause a scan.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// If the cache is full and no session is idle, a new session may evict the smallest session. To do so, its partition
-/// count must exceed the smallest session's times this ratio. Larger sessions are preferred because they save more
-/// work.
+/// If the cache is full and no session is idle, a new session may evict the smallest one. The new session needs more
+/// than this many times as many partitions. Larger sessions are preferred because they save more work.
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;
@@ -285,8 +284,8 @@ mod tests {
     #[test]
     fn idle_and_much_smaller_sessions_give_way() {
         let used = Instant::now();
-        // Makes space for a new session in a full cache of two. Returns the ids of the remaining sessions, and whether
-        // the new session fits.
+        // Tries to fit a session with `partitions` into a full cache of two sessions, which have been idle for `after`.
+        // Returns the ids of the remaining sessions, and whether the new session fits.
         let left = |partitions, after| {
             let mut all = AllSessions::default();
             for (id, partitions) in [(1, 5), (2, 3)] {

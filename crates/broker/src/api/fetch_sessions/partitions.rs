@@ -68,7 +68,7 @@ impl Partitions {
     }
 
     /// Applies an incremental fetch request, and queues the added and changed partitions for reading. Returns the
-    /// numbers of the removed partitions.
+    /// session slots that the removed partitions occupied.
     #[inline]
     pub fn update(
         &mut self,

@@ -29,8 +29,8 @@ pub async fn handle(
     let store = async |known| {
         response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
     };
-    // Only the console's offset resets are audited. Resets by other clients cannot be distinguished from the commits of
-    // consumers that assign their own partitions.
+    // An offset commit by the web console is an offset reset, and is written to the audit log. Resets by other clients
+    // are not audited, because they look the same as ordinary commits by consumers that assign their own partitions.
     let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
     let reply = commit(ctx, request, names_ids, store).await?;
     if let Some(group) = reset {

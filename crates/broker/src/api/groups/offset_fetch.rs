@@ -46,9 +46,9 @@ pub async fn handle(
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Repeat a group-level error for each partition, so that clients do not mistake the error for "no offset". If
-    // `__consumer_offsets` does not exist, "no offset" is correct, so the top-level error is enough in the versions
-    // that have one.
+    // Repeat a group-level error on each requested partition, so that clients do not mistake it for "no committed
+    // offset". This is unnecessary if `__consumer_offsets` does not exist, because there really are no offsets then.
+    // Versions without a top-level error field always need the errors on the partitions.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
     Ok(single_response(rejected, fetched, version))
@@ -143,11 +143,11 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
     OffsetFetchResponseTopics { topic_id: topic.topic_id, name: topic.name, partitions }
 }
 
-/// Builds the single-group response of the versions before 8.
+/// Builds the response for versions before 8, which have a single group.
 ///
-/// A group-level error is repeated for each partition in `rejected`. From version 2 on, Kafka reports such an error
-/// only in the top-level field, which some clients (aiokafka) ignore. During a coordinator failover, those clients
-/// would see no committed offset and apply `auto.offset.reset`.
+/// A group-level error is repeated for each partition in `rejected`. This differs from Kafka, which from version 2 on
+/// sets only the top-level error field. Some clients (aiokafka) ignore that field. During a coordinator failover, they
+/// would conclude that there is no committed offset, and apply `auto.offset.reset`.
 fn single_response(
     rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,

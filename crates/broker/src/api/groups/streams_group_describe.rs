@@ -15,7 +15,8 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_streams_groups;
 
-/// The status code for "no topology description is stored". Kafka stores descriptions only with a plugin (KIP-1331).
+/// The status code for "no topology description is stored". Kafka also returns it unless a plugin stores the
+/// descriptions (KIP-1331).
 const NOT_STORED: i8 = 1;
 
 /// Describes each group. Changes that are not yet committed to `__consumer_offsets` are not reported.

@@ -90,10 +90,11 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // `ask_verified` checks that no transaction marker arrived during the verification. From `ADDS_FROM`
-                // on, that check is skipped, because such a marker may belong to the previous transaction. Skipping it
-                // is safe: each transaction then has its own producer epoch, so the log rejects the offsets of an ended
-                // transaction.
+                // The transaction may have ended while the transaction coordinator was being asked. `ask_verified`
+                // detects that by checking whether a marker has arrived meanwhile. From version `ADDS_FROM` on, the
+                // check would be wrong, because the marker may belong to the previous transaction. It is also
+                // unnecessary: each transaction then has its own producer epoch, so the log rejects the offsets of an
+                // ended transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
@@ -108,8 +109,8 @@ fn rejection_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // These errors are about the transaction coordinator, but the client would react by looking up the group
-        // coordinator again. COORDINATOR_LOAD_IN_PROGRESS makes the client retry on this broker instead.
+        // These errors come from the transaction coordinator. The client would take them to be about the group
+        // coordinator, and look that up again. Return COORDINATOR_LOAD_IN_PROGRESS, so that it retries on this broker.
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::NetworkException

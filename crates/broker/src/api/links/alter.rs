@@ -72,11 +72,12 @@ pub async fn handle(
     }
 }
 
-/// Before a link is deleted, checks that it reports no problems. After the deletion, nothing would report them.
+/// Fails if a link that is about to be deleted reports problems. The operator must learn of them now, because the
+/// link's status disappears with the link.
 async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, String> {
     let image = ctx.state.metadata.load();
     let has_mirrors = |id| image.mirrors.values().any(|it| it.link_id == id && !it.state.is_writable());
-    // The controller decides the response if the link is unknown or still has mirror topics.
+    // Skip the check if the link is unknown or still has read-only mirror topics. The controller handles those cases.
     if image.links.get(name).is_none_or(|link| has_mirrors(link.id)) {
         return Ok(Vec::new());
     }

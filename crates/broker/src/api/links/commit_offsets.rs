@@ -94,8 +94,8 @@ pub async fn handle(
     Ok(response)
 }
 
-/// Lowers the committed offsets of this broker's groups after rewinding a link has truncated its topics. The offsets
-/// are lowered to the truncation points.
+/// Rewinding a cluster link truncates its mirror topics, so committed offsets may lie beyond the new log end. Lowers
+/// such offsets to the truncation points, for all groups that this broker coordinates.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
     let epochs = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
@@ -174,9 +174,9 @@ async fn copy(
     }
     let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
     let error = if error == 0 { delete_error } else { error };
-    // If the group has members and its offsets are behind the source's, return the distinct error
-    // GROUP_SUBSCRIBED_TO_TOPIC. The group would consume records twice if its topics were promoted without these
-    // offsets.
+    // The commit is rejected if the group has members in this cluster. That matters if a topic is being promoted and
+    // the group's offsets are behind the source's, because the group would then consume records twice. Report this case
+    // with its own error, GROUP_SUBSCRIBED_TO_TOPIC.
     let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
     if has_members && is_behind_promotion {
         return Ok((ErrorCode::GroupSubscribedToTopic.code(), kept));
@@ -184,9 +184,9 @@ async fn copy(
     Ok((error, kept))
 }
 
-/// In the `rewound` topics, deletes the group's local offsets that have no counterpart in the source cluster. Such
-/// offsets were committed during a failover drill, and would make the group skip records. Returns the group's error
-/// code.
+/// Deletes the group's local offsets that the source cluster does not have, in the topics that a rewind of the link has
+/// truncated (`rewound`). Such offsets were committed during a failover drill, and would make the group skip the
+/// records that are now mirrored again. Returns the group's error code.
 async fn delete_others(
     ctx: &Context,
     group: &LinkedGroup,
@@ -210,8 +210,8 @@ async fn delete_others(
         by_topic.filter_map(|all| Some((Str::copy_from(&image.topic(TopicId(all[0].0))?.name), all.to_vec()))),
     );
     if group.is_share {
-        // Share group offsets can be deleted only for whole topics. Dropping those topics from `stored` makes the
-        // caller commit their remaining offsets again.
+        // Share group offsets can be deleted only for whole topics, so offsets that should stay are deleted too. Remove
+        // those topics from `stored`, so that the caller sees these offsets as missing and commits them again.
         stored.retain(|(id, _), _| others.iter().all(|other| other.0 != *id));
         let topics = by_topic.into_iter().map(|(topic_name, _)| DeleteShareGroupOffsetsRequestTopic { topic_name });
         let request = DeleteShareGroupOffsetsRequest { group_id, topics: topics.collect() };

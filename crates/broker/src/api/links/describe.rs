@@ -34,8 +34,9 @@ pub async fn handle(
     Ok(DescribeLinksResponse { links, ..Default::default() })
 }
 
-/// Removes the topics that the caller may not describe. Problems of hidden topics are still reported, without details.
-/// As in ListGroups, Describe on the cluster suffices to see the groups.
+/// Removes the topics that the caller may not describe from the link's description. If a removed topic has a problem, a
+/// note without details still reports it. Consumer groups are not removed: as in ListGroups, the caller's Describe
+/// permission on the cluster suffices to see them.
 fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
     let may_describe = |topic: &str| ctx.permits(Operation::Describe, Resource::Topic(topic));
     let is_visible = |note: &LinkNote| {

@@ -14,13 +14,13 @@ use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
 /// The maximum number of `finished_ranges` (offset ranges that need no more delivery) per partition in a request. A
-/// partition leader never has this many, because it tracks only the ranges that lie between waiting or acquired
-/// records.
+/// list taken from a partition leader stays below this limit: the leader tracks a finished range only between waiting
+/// or acquired records, and their number is limited.
 const MAX_FINISHED_RANGES: usize = 40_000;
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
-/// Responds once the offsets are stored.
+/// Sets a share group's start offsets, and responds once they are stored.
 pub async fn handle(
     ctx: &Context,
     request: AlterShareGroupOffsetsRequest,
@@ -84,8 +84,9 @@ async fn reset(
         return send(Action::Initialize { state_epoch, start }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
-    // Leave the start offset unset (`NOT_BEGUN`) at first, and then store it together with the ranges in one write.
-    // This makes it safe to repeat an interrupted restore.
+    // This is a restore from a backup. Initialize the state without a start offset (`NOT_BEGUN`), then store the start
+    // offset and the finished ranges in one write. An interrupted restore thus never leaves the offset without its
+    // ranges, and can safely be repeated.
     send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
     let leader_epoch = send(Action::Summarize).await?.map_or(0, |stored| stored.leader_epoch);
     send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)

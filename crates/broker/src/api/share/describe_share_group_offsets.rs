@@ -22,8 +22,9 @@ use super::waiting;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// The ListOffsets timestamp for the latest offset, and the ListOffsets version sent to other brokers.
+/// The timestamp with which a ListOffsets request asks for the latest offset.
 const LATEST: i64 = -1;
+/// The version of the ListOffsets requests that are sent to other brokers.
 const LIST_OFFSETS_VERSION: i16 = 7;
 /// The timeout of a ListOffsets request to a partition's leader.
 const TIMEOUT: Duration = Duration::from_secs(5);

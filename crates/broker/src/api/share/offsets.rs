@@ -12,8 +12,8 @@ use crate::api::Context;
 /// How long admin requests wait for a share coordinator.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Applies `change` to a share group's topics. Returns whether the group is empty, the group epoch, and the topics that
-/// the group has read.
+/// Asks the group coordinator to apply `change` to the list of topics for which a share group may have offsets. The
+/// default `change` only reads the list. Returns whether the group is empty, the group epoch, and the list.
 pub(super) async fn topics_of(
     ctx: &Context,
     group: &Str,
@@ -48,8 +48,8 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is not a share group, or is unavailable. No error is returned here, because the
-        // caller's next request, which deletes the group, gets the error from the group coordinator.
+        // The group has members, is not a share group, or is unavailable. Delete nothing, and report no error. The
+        // caller asks the group coordinator to delete the group next, and gets any error from that request.
         Ok(_) | Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {

@@ -181,9 +181,9 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
     all.collect()
 }
 
-/// Loads the share state of partitions that were added to a session, and returns the errors. The state is loaded now
-/// rather than on a partition's first read, which the session's busy partitions can delay. A group that starts at the
-/// latest offset would skip the records written during that delay.
+/// Loads the share state of partitions that were added to a session, and returns the errors. Loading does not wait for
+/// a partition's first read, because other, busy partitions of the session can delay that read. Loading fixes the
+/// position of a group that starts at the latest offset, so the group would skip the records written during the delay.
 async fn load(
     ctx: &Context,
     group: &Str,
@@ -247,7 +247,8 @@ impl Fetch<'_> {
             && (bytes == 0 || bytes < max_bytes)
             && let Some(at) = self.partitions.take_due()
         {
-            // Requeue the partition first, so that the next request reads it if this request is cancelled.
+            // `take_due` has removed the partition from the queue of partitions to read. Put it back before the read,
+            // so that the next request still reads it if this request is cancelled meanwhile.
             self.partitions.look_again(at, Some(Duration::ZERO));
             match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes).await {
                 Ok((batches, look_again)) => {
@@ -281,7 +282,8 @@ impl Fetch<'_> {
         if let Some(error) = self.failed.remove(&at) {
             return Err(error);
         }
-        // The permission may have been revoked since the partition was added to the session.
+        // Authorize again, because the member may have lost its permission since the partition was added to the
+        // session.
         resolve(self.ctx, at.topic_id.0, at.partition)?;
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let acquire = AcquireRequest {

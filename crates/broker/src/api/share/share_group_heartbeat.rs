@@ -18,7 +18,7 @@ pub async fn handle(
 ) -> Result<ShareGroupHeartbeatResponse, CloseReason> {
     let rejected = check(ctx, &request);
     if rejected.is_ok() {
-        // The member's ShareFetch requests will need the share state topic.
+        // Create `__share_group_state` now if it is missing, because the member's ShareFetch requests will need it.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let request = Request::ShareGroupHeartbeat(request);

@@ -59,8 +59,8 @@ async fn segments_that_one_step_cannot_remove_are_removed_later() {
     await_segments(&sole, 1).await;
 }
 
-/// A zero timeout is enough, because the timeout limits only the wait for followers and this partition has none. The
-/// test also shows that a record can be deleted immediately after it was written.
+/// DeleteRecords succeeds with a timeout of zero, because the timeout limits only the wait for followers and this
+/// partition has none. The test also shows that a record can be deleted immediately after it was written.
 #[tokio::test]
 async fn delete_records_with_zero_timeout_succeeds_on_one_replica() {
     let sole = SoleBroker::new(&[]);

@@ -60,7 +60,7 @@ async fn waiting_requests_fail_once_the_topic_deletion_is_published() {
         }
         tokio::task::yield_now().await;
     }
-    // This request arrives before handlers see the deletion. It finds the topic in the metadata, but no replica.
+    // The replica is already removed, but the request handlers' metadata still has the topic when this request arrives.
     let mut listed = pin!(sole.list_offsets(-1, 1, 7));
     assert!(poll!(&mut listed).is_pending());
     broker.state.metadata.publish(deleted_at.unwrap());

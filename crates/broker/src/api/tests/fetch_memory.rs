@@ -1,4 +1,5 @@
-//! Tests of the reads and memory use of a waiting fetch, also when the memory budget for responses is nearly exhausted.
+//! Tests what a waiting fetch reads and how much memory it holds, including when the memory budget for responses is
+//! nearly exhausted.
 
 use std::pin::pin;
 
@@ -61,8 +62,8 @@ async fn a_waiting_fetch_reports_each_aborted_transaction_once() {
     let replicas = &sole.broker.state.replicas;
     let origin = AppendOrigin::Coordinator(replicas.partition_state(AT).unwrap().leader_epoch);
     let mut waiting = pin!(fetch(&sole, 5000));
-    // After the first marker, the fetch reads only offset 0, because producer 2's transaction is still open. Producer
-    // 1's transaction therefore spans two reads.
+    // After the first marker, the fetch can read only offset 0, because producer 2's transaction at offset 1 is still
+    // open. The fetch thus reads producer 1's record and its abort marker in two separate reads.
     for records in [of_transaction(1), of_transaction(2), marker(1, false), marker(2, false)] {
         replicas.append(AT, records, Acks::Leader, origin).unwrap();
         sole.committed().await;
@@ -102,7 +103,7 @@ async fn a_fetch_waits_until_its_first_batch_fits() {
         assert!(waiting.as_mut().now_or_never().is_none());
         assert_eq!((budget.waits.get(), budget.used()), (1, budget.limit() - free));
         assert_eq!(BYTES_READ.get(), read_before, "nothing is read before it is reserved");
-        // A consumer that has read everything needs no memory.
+        // A fetch at the end of the log returns no records, so it completes without waiting for memory.
         assert_eq!(sole.fetch(1, 1 << 20, 18).now_or_never().map(|data| data.high_watermark), Some(1));
         drop(unread);
         assert_eq!(told(waiting.await).0, [0]);

@@ -12,7 +12,7 @@ use super::sole::{AT, SoleBroker, batch};
 const QUIET: TopicId = TopicId(Uuid([5; 16]));
 const VERSION: i16 = 18;
 
-/// A client with a session.
+/// A test client that fetches through an incremental fetch session.
 struct Reader<'a> {
     sole: &'a SoleBroker,
     id: i32,
@@ -83,7 +83,7 @@ async fn a_full_response_leaves_the_other_partitions_for_their_turn() {
         sole.produce(batch(Compression::None, &["a"]), 13).await;
     }
     sole.committed().await;
-    // The second topic's offset is out of range, so reading it would cause a visible error.
+    // The first topic fills `max_bytes`, so the second must not be read. Reading it would give an out-of-range error.
     let request = FetchRequest { topics: vec![from(AT.topic_id, 0), from(QUIET, 9)], max_bytes: 1, ..reader.request() };
     assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), [(AT.topic_id, true)]);
     reader.epoch += 1;
@@ -112,7 +112,7 @@ async fn a_fetch_lets_other_connections_go_first_after_it_has_read_much() {
 async fn a_long_poll_of_a_session_ends_with_the_first_record() {
     let sole = with_two_topics();
     let (mut reader, _) = Reader::start(&sole).await;
-    // The fetch runs until it has to wait, and then the produce request runs.
+    // `join!` starts the fetch first, so the fetch is already waiting for data when the record is produced.
     let (response, _) = tokio::join!(reader.fetch(vec![], 60_000), sole.produce(batch(Compression::None, &["a"]), 13));
     assert_eq!(told(&response), [(AT.topic_id, true)]);
 }

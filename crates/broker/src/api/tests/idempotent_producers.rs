@@ -22,8 +22,9 @@ async fn sequences(sole: &SoleBroker) -> Vec<Bytes> {
     sole.records().await.into_iter().map(|record| record.value.unwrap()).collect()
 }
 
-/// A batch that was in flight behind a rejected batch must not get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka reacts to
-/// that error with a new producer epoch, and then sends all unacknowledged records again.
+/// A producer has two batches in flight. The first is rejected, and the broker becomes the leader before the second
+/// arrives. The second batch must get the same error as the first. After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would
+/// start a new producer epoch and send all unacknowledged records again.
 #[tokio::test]
 async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_leader() {
     let mut sole = SoleBroker::new(&[]);
@@ -37,8 +38,9 @@ async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_
     assert_eq!(produce(&sole, 5).await, ErrorCode::OutOfOrderSequenceNumber.code(), "4 was never refused");
 }
 
-/// The log alone would accept the second batch. It accepts any sequence number from an unknown producer, because
-/// retention may have removed the producer's earlier batches.
+/// The producer's first batch is rejected just before the broker becomes the leader. The broker must then reject the
+/// second batch too, or the batches would be reordered. The log's own check would not catch this: it accepts any
+/// sequence number from an unknown producer, because retention may have removed that producer's earlier batches.
 #[tokio::test]
 async fn a_producers_second_batch_does_not_overtake_its_first() {
     let mut sole = SoleBroker::new(&[]);

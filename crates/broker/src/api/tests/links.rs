@@ -8,7 +8,8 @@ use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicId,
 
 use super::sole::{AT, SoleBroker, batch};
 
-/// A batch of an open transaction of producer 7.
+/// Builds the change with which a cluster link copies one batch to `offset`. The batch belongs to an open transaction
+/// of producer 7.
 fn copied(offset: i64) -> MirrorChange {
     let mut batch =
         BatchBuilder::new(Compression::None).producer(ProducerId(7), ProducerEpoch(2), 40).transactional(true);

@@ -61,7 +61,8 @@ async fn every_version_describes_brokers_topics_and_leaders() {
     }
 }
 
-/// Without deduplication, requesting one large topic under 100,000 names would produce a response of gigabytes.
+/// A request can list one topic id many times, each time with a different name. Without deduplication, 100,000 such
+/// entries for a large topic would produce a response of gigabytes.
 #[tokio::test]
 async fn a_topic_asked_for_by_id_is_described_once_whatever_names_stand_beside_it() {
     let broker = TestBroker::of_cluster();
@@ -105,7 +106,7 @@ async fn unknown_and_impossible_topics_are_told_apart() {
 #[tokio::test]
 async fn a_topic_that_cannot_be_created_is_unknown() {
     let broker = TestBroker::of_cluster();
-    // There is no controller to create the topic.
+    // Automatic topic creation cannot succeed, because this test has no controller.
     let request = MetadataRequest { allow_auto_topic_creation: true, ..named(&["new"]) };
     let response = broker.ask(&request, 9).await.unwrap();
     assert_eq!(errors(&response), [ErrorCode::UnknownTopicOrPartition]);

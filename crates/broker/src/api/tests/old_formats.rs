@@ -1,4 +1,4 @@
-//! Clients older than Kafka 0.11 that share a topic with newer clients.
+//! Tests that clients older than Kafka 0.11 can share a topic with newer clients.
 
 use bytes::Bytes;
 use raftsman_records::{

@@ -80,7 +80,7 @@ async fn markers_end_transactions_and_each_partition_has_its_response() {
     assert_eq!(write(vec![for_deleted_topic], 2).await, [ErrorCode::UnknownTopicId]);
     let same_epoch = marker(1, 0, 3, &["orders"]);
     assert_eq!(write(vec![same_epoch.clone()], 2).await, [ErrorCode::InvalidProducerEpoch], "it is not bumped");
-    // Version 1 has no transaction version, so a marker need not bump the epoch.
+    // WriteTxnMarkers version 1 has no transaction version field, so a marker need not bump the producer epoch.
     let outcomes = write(vec![same_epoch, marker(2, 1, 3, &["nothing", "orders"])], 1).await;
     assert_eq!(outcomes, [ErrorCode::None, ErrorCode::UnknownTopicOrPartition, ErrorCode::None]);
     let replaced = marker(1, 1, 2, &["orders"]);

@@ -107,7 +107,7 @@ async fn brokers_are_exempt_and_clients_that_call_themselves_so_are_not() {
     for (id, is_exempt) in [(&*of_broker, true), ("broker-1", false), ("broker-1-guess", false), ("broker-2-", false)] {
         assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.unwrap().throttle.is_zero(), is_exempt, "{id}");
     }
-    // The connection quota of an IP address applies to brokers as well.
+    // Brokers are also exempt from an IP address's connection quota. Once it is used up, only the broker is served.
     sole.set_quota(&[("ip", None)], QuotaKind::Connections, Some(1e-6));
     assert_eq!(sole.broker.state.quotas.admit_connection([127, 0, 0, 1].into()), Ok(()));
     for (id, is_served) in [(&*of_broker, true), ("broker-1", false)] {

@@ -33,7 +33,7 @@ async fn resources_with_settings_are_listed_by_type() {
     };
     let named = |code: i8, names: &[&str]| names.iter().map(|name| (code, (*name).to_owned())).collect::<Vec<_>>();
     let topics = named(2, &["__consumer_offsets", "orders"]);
-    // Broker 3 is fenced, and broker 4 lacks the client's listener.
+    // Only brokers 1 and 2 are listed, because broker 3 is fenced and broker 4 lacks the client's listener.
     let (brokers, loggers) = (named(4, &["1", "2"]), named(8, &["1", "2"]));
     assert_eq!(list(&[], 1).await, (0, [&topics[..], &brokers, &loggers].concat()));
     assert_eq!(list(&[4, 2], 1).await, (0, [&topics[..], &brokers].concat()));

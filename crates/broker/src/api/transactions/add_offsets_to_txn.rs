@@ -11,9 +11,9 @@ use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
-/// From this version on clients know PRODUCER_FENCED.
+/// The first API version whose clients understand the PRODUCER_FENCED error.
 const FENCED_FROM: i16 = 2;
-/// From this version on clients know TRANSACTION_ABORTABLE.
+/// The first API version whose clients understand the TRANSACTION_ABORTABLE error.
 const ABORTABLE_FROM: i16 = 4;
 
 rejectable!(AddOffsetsToTxnRequest, TransactionalId(transactional_id), AddOffsetsToTxnResponse {});

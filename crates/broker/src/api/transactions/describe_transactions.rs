@@ -19,7 +19,7 @@ pub async fn handle(
     request: DescribeTransactionsRequest,
     version: i16,
 ) -> Result<DescribeTransactionsResponse, CloseReason> {
-    // Duplicate ids are removed to bound the response, because a transaction can have many partitions.
+    // Drop duplicate ids. Otherwise repeating the id of a transaction with many partitions would inflate the response.
     let mut seen = HashSet::new();
     let once = request.transactional_ids.into_iter().filter(|id| seen.insert(id.clone()));
     let described = once.map(|id| describe(ctx, id, version));

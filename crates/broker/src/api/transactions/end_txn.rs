@@ -7,9 +7,9 @@ use super::errors::known_error;
 use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
-/// From this version on clients know PRODUCER_FENCED.
+/// The first EndTxn version whose clients understand the error PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
-/// From this version on clients know TRANSACTION_ABORTABLE.
+/// The first EndTxn version whose clients understand the error TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
 rejectable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});

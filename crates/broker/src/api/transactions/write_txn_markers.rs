@@ -23,13 +23,13 @@ pub async fn handle(
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> Result<WriteTxnMarkersResponse, CloseReason> {
-    // Brokers need ClusterAction, and administrators need Alter. If the caller has neither, a denial of Alter is
-    // logged.
+    // Either permission is enough: brokers have ClusterAction, and administrators have Alter. If the caller has
+    // neither, the denial is logged for Alter.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
     let markers: Vec<Marker> = request.markers.into_iter().map(decode_marker).collect();
     let outcomes = match is_authorized {
-        // All markers are appended before any commit is awaited.
+        // `join_all` appends all markers before it waits for any of them to be committed.
         true => join_all(markers.iter().map(|marker| ctx.state.markers.write_here(marker))).await,
         false => markers.iter().map(unauthorized).collect(),
     };
@@ -68,8 +68,8 @@ fn unauthorized(marker: &Marker) -> Vec<(Partition, ErrorCode)> {
 fn by_topic(outcomes: Vec<(Partition, ErrorCode)>) -> Vec<WritableTxnMarkerTopicResult> {
     let mut topics: Vec<WritableTxnMarkerTopicResult> = Vec::new();
     for ((name, partition_index), error) in outcomes {
-        // The group coordinator writes the markers for `__consumer_offsets`. Its errors are mapped to
-        // NOT_LEADER_OR_FOLLOWER, which senders of WriteTxnMarkers expect.
+        // Markers for `__consumer_offsets` go through the group coordinator, which returns coordinator errors. A sender
+        // of WriteTxnMarkers does not expect those, so map them to NOT_LEADER_OR_FOLLOWER.
         let error = match error {
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress => {
                 ErrorCode::NotLeaderOrFollower

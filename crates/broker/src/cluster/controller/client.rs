@@ -29,7 +29,8 @@ use crate::cluster::BrokerStatus;
 
 /// The total timeout, including retries, of requests that this broker originates, such as its registration.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout for reporting an unreachable broker. A later report would be outdated.
+/// The timeout for telling the controller that another broker is unreachable. It is short, because the report would
+/// soon be outdated.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sends requests to the active controller. Cheap to clone. May be used from any thread, because
@@ -55,9 +56,9 @@ enum Repeat {
     Idempotent,
     /// A retry could apply the request twice.
     Never,
-    /// The request was forwarded from a client. As with `Never`, it is not retried. It uses a `Purpose::Forwarding`
-    /// connection, which keeps waiting for a slow controller, because the outcome of an abandoned request stays
-    /// unknown.
+    /// The request was forwarded from a client. As with `Never`, it is not retried, so giving up would leave its
+    /// outcome unknown. It therefore uses a `Purpose::Forwarding` connection, which keeps waiting for a slow
+    /// controller.
     Forwarded,
 }
 
@@ -200,7 +201,8 @@ impl ControllerClient {
     pub async fn describe_quorum(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| async move {
             let reply = rpc.describe_quorum(DescribeQuorumRequest {}).await?;
-            // Inactive controllers respond too, but do not know the members' progress.
+            // An inactive controller also responds, but does not know how far each member has replicated. Treat its
+            // response as an error, so that the request is retried on the active controller.
             let quorum = reply.get_ref();
             if quorum.active_controller == Some(quorum.node_id) { Ok(reply) } else { Err(not_active(quorum)) }
         })
@@ -296,7 +298,8 @@ impl ControllerClient {
             async move {
                 match rpc.forward(request).await {
                     Ok(reply) => Ok(reply.map(ForwardOutcome::Response)),
-                    // An older controller lacks this gRPC method and has changed nothing, so resending is safe.
+                    // An older controller lacks the `Forward` method, so it has not executed the request. It is
+                    // therefore safe to send the request again through `Administer`.
                     Err(status) if status.code() == Code::Unimplemented => {
                         let reply = rpc.administer(released).await?;
                         let served = |reply| {
@@ -349,7 +352,8 @@ where
             Err(error) => error,
             Ok(channel) => {
                 let rpc = Rpc::new(channel).max_decoding_message_size(max_reply_bytes());
-                // A request that cannot be retried waits for this controller until the overall deadline.
+                // An idempotent request moves on to the next controller after `attempt_timeout`. Any other request
+                // cannot be sent again, so it waits for this controller until the overall deadline.
                 let until = if repeat == Repeat::Idempotent {
                     deadline.min(Instant::now() + controllers.timers.attempt_timeout())
                 } else {

@@ -21,8 +21,8 @@ const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// How long this broker keeps waiting for a metadata update or a response from a controller that is not the active one.
-/// The wait is not zero because inactive controllers normally lag: they learn of a commit only with the active
+/// How long this broker keeps waiting for a metadata update or a response from an inactive controller before it gives
+/// up on that controller. Some delay is normal, because an inactive controller learns of a commit only with the active
 /// controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
@@ -34,8 +34,8 @@ const MAX_REPLY_BYTES: usize = 64 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Purpose {
     Requests,
-    /// Admin requests forwarded from clients. They are unsafe to retry, so they keep waiting for a slow controller
-    /// until they time out or that controller is [replaced](Controllers::replaced).
+    /// Admin requests forwarded from clients. Retrying them is unsafe, so the broker keeps waiting for a slow
+    /// controller until the request times out or another controller [becomes active](Controllers::replaced).
     Forwarding,
     Session,
     Watch,
@@ -120,8 +120,8 @@ impl Controllers {
         }
         if search.round.is_empty() {
             if let Some(started) = search.round_started {
-                // Reset the backoff if the last pass over the controllers took `FAILED_LATELY` or longer. In such a
-                // pass, either a stream worked for a while, or timeouts have already provided a delay.
+                // Reset the backoff if the last round of attempts took `FAILED_LATELY` or longer. In so long a round,
+                // either a controller served a stream for a while, or attempts timed out, which was delay enough.
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
@@ -211,8 +211,8 @@ impl Controllers {
     /// controller, the search tries that address next.
     pub(crate) fn on_failure(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
-        // Close the `Forwarding` connection to this controller. Such a connection is slow to detect a dead controller,
-        // so it is kept open only to the active controller.
+        // This controller no longer counts as active, so close the `Forwarding` connection to it. That connection's
+        // long timeout would make it slow to notice if the controller dies.
         self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
         match error {
             // Ignore a redirect to a controller that has just failed, or from a controller to itself.
@@ -224,8 +224,8 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
-                // This address may have been tried early because of a redirect, and so still be queued. Remove it from
-                // the queue, because a second attempt could take a whole session timeout.
+                // If a redirect led to this controller, its address may still be queued for the current round. Remove
+                // the address, because trying an unresponsive controller again could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
             }
@@ -252,7 +252,7 @@ pub(crate) fn max_reply_bytes() -> usize {
 pub(crate) fn classify(address: &str, status: &Status) -> AttemptError {
     let why = if status.source().is_some() { root_cause(status) } else { status.message().to_owned() };
     let text = format!("{address}: {why}");
-    // A status without a source error was sent by the controller. A status with a source error arose locally.
+    // A gRPC status has a source error only if it arose locally. Without one, the controller sent it.
     if status.source().is_none() {
         match status.code() {
             Code::Unavailable => {

@@ -16,8 +16,8 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    /// How long a connection may be unresponsive before it counts as dead. The rest of the session timeout remains for
-    /// finding another controller.
+    /// How long a connection to a controller may be unresponsive before it counts as dead. This is only part of the
+    /// session timeout, so that the broker has time to find another controller before it is fenced.
     pub(super) fn silence_limit(self) -> Duration {
         (self.session_timeout / 3).clamp(MIN_SILENCE_LIMIT, MAX_SILENCE_LIMIT)
     }

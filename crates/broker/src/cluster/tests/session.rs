@@ -224,7 +224,8 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
 async fn a_broker_with_missing_replicas_registers_again() {
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
-    // Wait for the first heartbeat response, so that `on_registered` cannot clear the `missing` value set below.
+    // A registration clears `missing`. Wait for the first heartbeat response, which follows the first registration,
+    // before setting `missing` below.
     running.epochs.responses.subscribe().wait_for(|responses| *responses > 0).await.unwrap();
     let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition };
     *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), unconfirmed: [at(1)].into() };

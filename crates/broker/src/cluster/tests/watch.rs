@@ -79,7 +79,7 @@ async fn a_snapshot_older_than_the_image_is_not_taken() {
     let (following, mut images) = follow(vec![first.endpoint(), old.endpoint()]);
     images.wait_for(|image| image.version == 2).await.unwrap();
     first.kill();
-    // A second watch request shows that the broker rejected the old snapshot.
+    // The broker watches again only after it has rejected the old snapshot, so wait for the second watch request.
     old.until(|script| script.watches.len() >= 2).await;
     assert_eq!(level(&images.borrow()), 2);
     following.abort();

@@ -39,7 +39,8 @@ async fn a_group_may_be_as_large_as_the_topic_allows_now() {
 fn a_step_is_one_append_or_none() {
     let records: Vec<Record> = (0..100).map(stored).collect();
     let encode = |records: &[Record], batch| batches::encode(records, None, WallTime(5), Limits { batch, ..LIMITS });
-    // In this order, the size limits yield one uncompressed batch, one compressed batch, and several batches.
+    // The largest size limit yields one uncompressed batch, the next one compressed batch, and the smallest several
+    // batches.
     for (limit, is_one_batch) in [(20_000, true), (2_000, true), (200, false)] {
         let [append] = &encode(&records, limit).unwrap()[..] else { panic!("several appends") };
         let (log, mut rest) = (FakeLog::default(), append.clone());

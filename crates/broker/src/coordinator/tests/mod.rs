@@ -389,7 +389,7 @@ async fn losing_the_partition_completes_all_pending_requests() {
         let request_context = RequestContext { version: 3, client_id: "d".into(), client_host: "/127.0.0.1".into() };
         service.ask(&request_context, &join("")).await
     });
-    // The first member sees the rebalance once the second member's JoinGroup is waiting.
+    // Wait until the second member's JoinGroup has arrived. The first member's heartbeat then reports the rebalance.
     let heartbeat =
         HeartbeatRequest { group_id: "m".into(), generation_id: 1, member_id: member.into(), ..Default::default() };
     let heartbeat = Request::Heartbeat(heartbeat);
@@ -447,7 +447,8 @@ async fn deleted_topics_take_their_offsets_along() {
     bench.publish(vec![MetadataRecord::DeleteTopic { topic_id: DATA }]);
     assert_eq!(bench.fetch().await, Ok(-1));
 
-    // If the topic is deleted while no coordinator is active, the next coordinator notices when it loads.
+    // A topic with committed offsets is deleted while no coordinator is active. The next coordinator must notice that
+    // when it loads the offsets.
     let log = FakeLog::default();
     log.put(batch(&[stored(9)]));
     let mut bench = Bench::new(log);
@@ -460,8 +461,9 @@ async fn deleted_topics_take_their_offsets_along() {
     assert_eq!(bench.fetch().await, Ok(-1), "another topic has the name now");
 }
 
-/// The replica manager gets new metadata before the coordinator does. So the shard from leader epoch 1 may still exist
-/// when this broker leads again in epoch 3. That shard lacks the offsets that were committed in epoch 2.
+/// This broker leads in epoch 1, loses the leadership in epoch 2, and regains it in epoch 3. The replica manager learns
+/// that before the coordinator does, so the shard from epoch 1 may still exist. That shard lacks the offsets that were
+/// committed in epoch 2, and must not write.
 #[tokio::test]
 async fn a_shard_with_a_stale_leader_epoch_writes_nothing() {
     let mut bench = Bench::new(FakeLog::default());

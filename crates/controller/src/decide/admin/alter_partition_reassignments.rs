@@ -22,7 +22,8 @@ pub(super) fn alter_partition_reassignments(
     _rng: &mut impl Rng,
 ) -> Decision<AlterPartitionReassignmentsResponse> {
     let allow_replication_factor_change = request.allow_replication_factor_change;
-    // Do not return early on a denial: the Java client reports the error only if the response lists every partition.
+    // If authorization fails, still build the full response. The Java client reports the error only if the response
+    // lists every partition.
     let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
     let denial =
         || (!is_authorized).then(|| rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."));

@@ -187,8 +187,8 @@ fn plan(
     }
     if resource.resource_type == ConfigResourceType::Topic {
         let mut changed = before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key));
-        // A read-only mirror topic rejects changes of the settings that its link copies. It also rejects disabling
-        // tiered storage, which would delete the remote records.
+        // On a read-only mirror topic, reject changes to the settings that the cluster link copies from the source.
+        // Also reject disabling tiered storage, which would delete the remote records.
         let [was_tiered, is_tiered] = [&before, &after].map(|it| topic::REMOTE_STORAGE_ENABLE.set_in(it) == Some(true));
         if changed.any(|key| Mirror::follows_setting(key)) || (was_tiered && !is_tiered) {
             check_not_mirrored(image, &resource.name)?;
@@ -198,8 +198,8 @@ fn plan(
         checked.map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Broker {
-        // Check only the retention and cleanup defaults. As in Kafka, other broker settings may contradict each other
-        // until a topic uses them.
+        // Of the broker settings, check only the retention and cleanup defaults for conflicts. As in Kafka, conflicts
+        // between other broker settings are accepted until a topic uses those settings.
         let mut altered = image.clone();
         altered.configs.insert(resource.clone(), Arc::new(after.clone()));
         let broker = resource.name.parse().ok().map(BrokerId);
@@ -433,9 +433,10 @@ fn affected_partitions(
     }
 }
 
-/// Marks a topic's existing remote logs as backups when tiered storage is enabled, so that consumers are not served
-/// from them. A remote log left over from an earlier period of tiering may contain records that have since been
-/// deleted. The remote log's version is incremented to invalidate any change that a leader has in flight.
+/// Called when tiered storage is enabled for a topic. Marks the topic's existing remote logs as backups, which
+/// consumers cannot read. A remote log left from an earlier period of tiering may contain records that have since been
+/// deleted. Also increments each remote log's version, so that a change that a leader has in flight is rejected. Remote
+/// logs that are being restored are left unchanged.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };
@@ -462,8 +463,9 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
     }
 }
 
-/// Lowers `PartitionImage::durability` in the affected partitions if the new settings weaken it. The field is never
-/// raised, because a stronger setting does not protect the records that were acknowledged earlier.
+/// Lowers `PartitionImage::durability` in the affected partitions if the new settings are weaker. The field records the
+/// weakest durability under which records may have been acknowledged. A stronger setting does not protect those earlier
+/// records, so it does not raise the field.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let Some(before) = topic.partition(partition) else { continue };

@@ -90,7 +90,7 @@ pub(super) fn plan(
         return Err(rejection(ErrorCode::InvalidPartitions, message));
     }
     let added = (topic.count - present) as usize;
-    // During a reassignment, the replication factor is the number of target replicas.
+    // Take the replication factor from an existing partition. During a reassignment, count only its target replicas.
     let replication_factor = known.partitions.values().next().map_or(1, |partition| target_replicas(partition).len());
     check_limits(added, replication_factor, *partition_budget)?;
     let Some(assignments) = &topic.assignments else {

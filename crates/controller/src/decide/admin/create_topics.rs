@@ -230,7 +230,8 @@ pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, n
         return Ok(());
     }
     let lowercase = name.to_ascii_lowercase();
-    // Also compare with the names of internal topics, which may not have been created yet.
+    // An internal topic may not exist yet, and would then be missing from the image. If the lowercase form of `name` is
+    // an internal topic's name, compare with that name too.
     let internal = Some(&*lowercase).filter(|it| is_internal_topic(it) || *it == "__cluster_metadata");
     let mut names = image.topic_ids.keys().map(|other| &**other).chain(internal);
     let Some(other) = names.find(|other| *other != name && other.eq_ignore_ascii_case(name)) else { return Ok(()) };
@@ -277,7 +278,8 @@ fn check_configs(
             return Err(rejection(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
         }
     }
-    // As in Kafka, a topic without overrides is not rejected for conflicts among the cluster's defaults.
+    // As in Kafka, look for conflicting settings only if the topic has settings of its own. A conflict among the
+    // cluster's defaults alone does not prevent a topic's creation.
     if !configs.is_empty() {
         check_tiering(context, image, &Settings::new(), &configs)?;
         let checked = image.check_topic_settings(&topic.name, &configs, &context.settings.file);

@@ -110,8 +110,8 @@ fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a A
 }
 
 fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: Option<Str>) -> DeletableTopicResult {
-    // An error response adds the topic's name or id only if the client may describe the topic. If the client is not
-    // authorized to delete a topic that it named, the response never adds the id.
+    // The client identifies a topic by name or by id, and the response fills in the other. After an error it does so
+    // only if the client may describe the topic. TOPIC_AUTHORIZATION_FAILED never reveals the id of a named topic.
     let may_describe = |name| {
         call.permits(Operation::Delete, Resource::Cluster) || call.permits(Operation::Describe, Resource::Topic(name))
     };

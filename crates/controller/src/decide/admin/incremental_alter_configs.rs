@@ -1,4 +1,4 @@
-//! IncrementalAlterConfigs changes the settings it names and leaves the others (KIP-339).
+//! Handles IncrementalAlterConfigs, which changes only the settings named in the request (KIP-339).
 
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResourceResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,

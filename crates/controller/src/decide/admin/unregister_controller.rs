@@ -1,4 +1,5 @@
-//! Handles UnregisterController, which removes a controller's list of supported features from the metadata.
+//! Handles UnregisterController, which removes a controller's registration (the features that it supports) from the
+//! metadata.
 
 use raftsman_metadata::{MetadataRecord, Operation, Resource};
 use raftsman_protocol::messages::unregister_controller::{UnregisterControllerRequest, UnregisterControllerResponse};

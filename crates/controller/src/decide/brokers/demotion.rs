@@ -19,8 +19,8 @@ pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static
         .then_some("another broker is demoted, and only one broker or rack is demoted at a time")
 }
 
-/// Demotes a broker. The demotion record precedes the partition changes that remove the broker from ISRs, so that no
-/// leader adds the broker back.
+/// Demotes a slow broker. The demotion is recorded before the broker is removed from ISRs. Otherwise a leader could see
+/// the removal without the demotion, and add the broker back.
 pub(in crate::decide) fn demote(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -50,7 +50,8 @@ pub(in crate::decide) fn restore(context: &DecisionContext<'_>, id: BrokerId) ->
     draft.finish(())
 }
 
-/// Reapplies the current demotions, to account for new partitions, expanded ISRs and brokers that are about to stop.
+/// Continues to move leaderships and ISR memberships off the demoted brokers, because new partitions or larger ISRs may
+/// allow further moves. Also updates `stays_in_sync`, which depends on whether another broker is about to stop.
 pub(in crate::decide) fn enforce(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
     for (id, before) in &context.image.demotions {
@@ -103,8 +104,8 @@ fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id:
     }
 }
 
-/// Whether the `stopping` broker should delay its shutdown until a demoted broker has rejoined an ISR. That is the case
-/// if the ISR would otherwise become too small.
+/// Whether the `stopping` broker should delay its shutdown until a demoted broker has rejoined an ISR. True if some
+/// partition's ISR lacks a demoted replica, and would become too small without the `stopping` broker.
 pub fn awaits_demoted_broker(
     image: &MetadataImage,
     stopping: BrokerId,

@@ -28,8 +28,8 @@ pub struct DirectoryAssignment {
 /// Handles the failure of a broker's log directories: removes their replicas from the ISR and ELR, and marks the
 /// directories offline in the broker's registration.
 ///
-/// A replica in a failed directory can still be the last known leader (KIP-966), because such a directory often works
-/// again after a restart. Without this rule, a partition whose other replicas are gone would stay leaderless forever.
+/// Such a replica can still be elected as the last known leader (KIP-966), because a failed directory often works again
+/// after a restart. Otherwise a partition whose other replicas are gone would stay leaderless forever.
 pub(in crate::decide) fn offline(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -66,9 +66,9 @@ fn with_failed(before: &BrokerRegistration, failed: &[DirectoryId]) -> Option<Br
     (after != *before).then_some(after)
 }
 
-/// Records which log directory holds each of a broker's replicas. If that directory has failed, the replica also leaves
-/// the ISR and ELR. The controller may not have removed it at the time of the failure, because it did not know the
-/// replica's directory yet.
+/// Records which log directory holds each of a broker's replicas. If that directory has already failed, also removes
+/// the replica from the ISR and ELR. The controller may not have done so when the directory failed, because it did not
+/// know yet that the replica was there.
 pub(in crate::decide) fn assign(
     context: &DecisionContext<'_>,
     request: &AssignDirectories,
@@ -88,8 +88,8 @@ pub(in crate::decide) fn assign(
                 false => before.as_ref().clone(),
             };
             if is_in_missing_directory(context.image, before, id) {
-                // The replica's old directory is missing, so the reported replica is a new copy. It must not be elected
-                // as the last known leader.
+                // The directory that held this replica is missing, so the broker is reporting a new copy, which may
+                // lack records. Do not let an election fall back on that copy as the last known leader.
                 after.last_known_leader.take_if(|leader| *leader == id);
             }
             if let Some(recorded) = after.directories.get_mut(index) {

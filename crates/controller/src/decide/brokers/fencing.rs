@@ -102,7 +102,7 @@ fn deactivate(
 pub(in crate::decide) enum Absence {
     /// The broker stays in the ELR of the partitions for which it has all committed records.
     Temporary,
-    /// The broker also leaves every ELR.
+    /// The broker is not expected to return, so it is removed from every ELR as well as from every ISR.
     Permanent,
 }
 

@@ -23,8 +23,9 @@ fn remembered(image: &MetadataImage, reports: &dyn BrokerReports, id: BrokerId) 
     remembered
 }
 
-/// Records any new log directory generations that brokers have reported. Runs when a broker is fenced or unfenced. It
-/// covers all brokers, because the quorum may be unavailable by the time the other brokers stop.
+/// Writes the log directory generations that brokers have reported to the metadata, if they are new. Runs when any
+/// broker is fenced or unfenced, and covers all brokers. During a cluster shutdown, the quorum may be gone by the time
+/// the other brokers stop, so their generations could not be recorded then.
 pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft) {
     for id in context.image.brokers.keys() {
         record_broker(context, draft, *id);
@@ -38,8 +39,9 @@ fn record_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId)
     let mut generations = remembered(image, context.reports, id);
     let absent = generations.iter().filter(|(directory, _)| !broker.directories.contains(directory));
     let mut absent: Vec<(u64, DirectoryId)> = absent.map(|(directory, generation)| (*generation, *directory)).collect();
-    // Evict the lowest generations first. A low generation means that the directory was rarely used, such as one
-    // created on a mount point while its disk was not mounted.
+    // Remember at most `MAX_ABSENT_DIRECTORIES` directories that the broker no longer has. Forget those with the lowest
+    // generations first, because they were used least. An example is a directory that was created on a mount point
+    // while the disk was not mounted.
     absent.sort_unstable();
     for (_, directory) in absent.iter().rev().skip(MAX_ABSENT_DIRECTORIES) {
         generations.remove(directory);
@@ -68,8 +70,8 @@ pub fn stale_directories(
         request.clean_shutdown_epoch != BrokerEpoch::NONE && request.clean_shutdown_epoch < previous_start.broker_epoch;
     let is_stale = |(directory, generation): &(&DirectoryId, &u64)| match remembered.get(directory) {
         Some(remembered) => *generation < remembered,
-        // Below `raftsman.metadata.version` 4, no generation is recorded. A rollback is then detected only by a
-        // clean-shutdown marker with an old broker epoch.
+        // No generation is known, for example below `raftsman.metadata.version` 4. The only sign of a rollback is then
+        // a clean-shutdown marker whose broker epoch is older than that of the last registration.
         None => stopped_earlier && previous_start.directories.contains(directory),
     };
     request.generations.iter().filter(is_stale).map(|(directory, _)| *directory).collect()

@@ -19,8 +19,8 @@ const BLOCK: i32 = 1000;
 /// clients store IDs as floating-point numbers.
 const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
 
-/// The range for the number of producer IDs that are skipped, at random, before each block. Without this gap, metadata
-/// restored from a backup would reallocate IDs that are still in the logs' producer state.
+/// Before each block of producer IDs, a random number of IDs from this range is skipped. Otherwise, after a metadata
+/// backup is restored, the controller would allocate the same IDs again while the logs still have state for them.
 const SKIPPED_IDS: Range<i64> = 0..1 << 24;
 
 /// A block of producer ids for one broker.
@@ -54,15 +54,15 @@ pub(in crate::decide) fn allocate(
     Ok(draft.finish(ProducerIdBlock { first_producer_id, count: BLOCK }))
 }
 
-/// Ensures that future blocks contain no ID below `next_producer_id`, because restored logs still have producer state
-/// for lower IDs. Blocks that brokers already hold stay valid. Those blocks start at random IDs, so the probability
-/// that such a block overlaps a given block of the backed-up cluster is below 10⁻¹².
+/// Ensures that future blocks contain no ID below `next_producer_id`. Used when logs are restored from a backup,
+/// because they still have producer state for the lower IDs. Blocks that brokers already hold stay valid: they start at
+/// random IDs, so the probability that one overlaps a given block of the backed-up cluster is below 10⁻¹².
 pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> Result<(), RequestError> {
     if next_producer_id > 2 * FIRST_IDS.end {
         return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
     }
-    // If no block is allocated yet, the first block will start at a random ID in `FIRST_IDS`, so a record is needed
-    // only if `next_producer_id` is above the start of that range.
+    // `floor` is the lowest ID that the next block can have. Before the first block, that is the start of `FIRST_IDS`.
+    // A record is needed only if `next_producer_id` is higher.
     let floor = if draft.image().next_producer_id == 0 { FIRST_IDS.start } else { draft.image().next_producer_id };
     if next_producer_id > floor {
         let broker = BrokerId::NONE;

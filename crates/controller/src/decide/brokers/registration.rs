@@ -51,8 +51,9 @@ pub struct RegisterBroker {
     pub log_durability: Durability,
     /// Whether the broker's server.properties cordons all its log directories.
     pub is_cordoned: bool,
-    /// The generation of each online log directory: a counter that reveals a restore from an older copy. Brokers of
-    /// earlier releases send none.
+    /// The generation of each online log directory. A generation is a counter stored in the directory. If it is lower
+    /// than the one in the metadata, the directory was restored from an older copy. Brokers of earlier releases send
+    /// none.
     pub generations: Generations,
 }
 
@@ -111,8 +112,9 @@ pub(in crate::decide) fn register(
     Ok(draft.finish(Registered { broker_epoch, cluster_id }))
 }
 
-/// Whether a running broker is registering again to report corrupt or missing replicas. Such a request must not be
-/// treated as a retry, because the broker waits for a new broker epoch even if no partition changes.
+/// Whether a running broker is registering again to report corrupt or missing replicas. Such a request looks like a
+/// retry, which would get the existing broker epoch. But the broker waits for a new broker epoch, so it must get one
+/// even if no partition changes.
 fn reports_new_losses(request: &RegisterBroker, present: &BrokerRegistration) -> bool {
     let runs_under_it = request.clean_shutdown_epoch == present.broker_epoch;
     runs_under_it && !(request.corrupt.is_empty() && request.missing.is_empty())
@@ -141,8 +143,8 @@ fn registration(
     })
 }
 
-/// Directories that may have failed, and so must not be treated as removed. The broker reports how many
-/// directories have failed, but not which.
+/// Returns the broker's previously known log directories that may have failed rather than been removed. The request
+/// says only how many directories have failed, not which, so any missing directory may be one of them.
 fn possibly_failed_directories(request: &RegisterBroker, present: Option<&BrokerRegistration>) -> Vec<DirectoryId> {
     let Some(present) = present.filter(|_| request.offline_directories > 0) else { return Vec::new() };
     known_directories(present).filter(|directory| !request.directories.contains(directory)).copied().collect()
@@ -190,9 +192,9 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     {
         return invalid(format!("the registration of broker {id} exceeds the size limits"));
     }
-    // If the broker does not list one of Kafka's features at all, assume that it supports the finalized level. A
-    // feature that involves several brokers stays off while such a broker is registered: see
-    // `features::brokers_without`.
+    // Admit a broker that does not list one of Kafka's features at all, by treating the finalized level as supported.
+    // This is safe because a feature that needs several brokers to cooperate stays off while such a broker is
+    // registered (see `features::brokers_without`).
     let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
@@ -256,7 +258,8 @@ fn withdraw_replicas(
         record_directory(&mut after, request, &replica_state);
         let was_awaited = before.holders().contains(&id) || before.last_known_leader == Some(id);
         if matches!(replica_state, ReplicaState::Stale) && was_awaited && after.leader.is_none() {
-            // Mark the partition as recovering: if no eligible replica returns, the election compares all replicas'
+            // The leaderless partition was waiting for this replica, which has returned as an outdated copy. Mark the
+            // partition as recovering, so that if no eligible replica returns, the election compares all replicas'
             // logs.
             after.recovery_state = RecoveryState::Recovering;
         }
@@ -272,8 +275,9 @@ fn withdraw_replicas(
         let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
-            // The replica may be incomplete. Keep it only if no other replica has the deleted partition's records, just
-            // as a live partition keeps its last known leader.
+            // This replica of a deleted topic may lack records. Keep the broker among the partition's holders (the
+            // brokers that have its records) only if it is the last one, just as a live partition keeps its last known
+            // leader.
             ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
         };
@@ -284,8 +288,9 @@ fn withdraw_replicas(
     }
 }
 
-/// Returns the upper bound that the registering broker puts on the topic's durability: its own `log.durability`. If a
-/// dynamic setting overrides that value, returns `Flushed`, the strongest level, which imposes no bound.
+/// Returns the strongest durability that the registering broker provides for the topic, which is the broker's own
+/// `log.durability`. If a dynamic topic or cluster setting overrides that value, returns `Flushed`: the caller takes a
+/// minimum, so the strongest level has no effect.
 fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
     let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
         || image.cluster_setting(node::LOG_DURABILITY).is_some();
@@ -304,7 +309,8 @@ fn replica_state(
     let is_there = |directory: &DirectoryId| request.directories.contains(directory);
     let some_failed = request.offline_directories > 0;
     let directory_is_gone = if known == DirectoryId::ZERO {
-        // The replica's directory is not recorded, so assume that it is gone if any of the broker's directories is.
+        // The metadata does not say which log directory holds the replica. If any of the broker's directories has
+        // failed or disappeared, assume that the replica was in it.
         some_failed || present.is_some_and(|present| !known_directories(present).all(is_there))
     } else {
         !is_there(&known)
@@ -313,8 +319,9 @@ fn replica_state(
         return ReplicaState::Lost;
     }
     if directory_is_gone && !some_failed {
-        // If the metadata does not say which directory held the replica, treat the replica as lost. Even if a missing
-        // directory returned, the controller could not tell whether the replica is in it.
+        // The replica's directory is missing. If the metadata says which directory that is, it may return (`Detached`).
+        // Otherwise the replica is lost: even if a directory returned, the controller could not tell whether the
+        // replica is in it.
         return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
     }
     if losses.stale.contains(&known) || (known == DirectoryId::ZERO && !losses.stale.is_empty()) {
@@ -338,8 +345,8 @@ fn replica_state(
     }
 }
 
-/// Updates the replica's entry in `PartitionImage::directories` if the recorded directory is gone. The old entry is
-/// kept in two cases:
+/// Updates the replica's entry in `PartitionImage::directories` if the registering broker no longer has the log
+/// directory that the entry names. The old entry is kept in two cases:
 ///
 /// - The directory may merely have failed, and the replica must not be recreated elsewhere.
 /// - The partition has no leader, and the replica can lead again if the directory returns.

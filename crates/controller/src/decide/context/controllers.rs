@@ -12,11 +12,11 @@ use raftsman_types::BrokerId;
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 
 impl Controllers {
-    /// Returns an error message if a controller prevents this feature level from being finalized. If a controller does
-    /// not respond, the features in its stored registration are used.
+    /// Checks that every controller allows `feature` to be finalized at `level`, and returns an error message if one
+    /// does not. A controller that did not respond is judged by the features in its stored registration.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
-        // Only `raftsman.metadata.version` adds record types. Any level of Kafka's own features is therefore safe, even
-        // for a controller whose supported features are unknown.
+        // A controller whose supported features are unknown is a risk only if the new level adds record types that it
+        // might not be able to read. Only a higher `raftsman.metadata.version` does that. Kafka's own features do not.
         let is_safe_for_all = level <= image.feature_level(feature) || feature != features::RAFTSMAN_METADATA_VERSION;
         self.0.iter().find_map(|(id, reported)| match reported.as_ref().or(image.controllers.get(id)) {
             Some(supported) if !supported.is_empty() => {

@@ -21,8 +21,8 @@ impl<R> Decision<R> {
     }
 }
 
-/// The size at which a draft starts a new log entry. Records of earlier requests may share the entry, so this limit
-/// leaves space for them within the total of 256 KiB.
+/// The size at which a draft starts a new log entry. A log entry should stay within 256 KiB, and may also hold the
+/// records of earlier requests, so this limit is lower.
 const DRAFT_BYTES: usize = 160 * 1024;
 
 /// The maximum size of a log entry written by [`Draft::as_one_entry`], which keeps the changes to one topic atomic. The

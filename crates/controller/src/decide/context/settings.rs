@@ -14,23 +14,23 @@ pub struct ClusterSettings {
     pub min_insync_replicas: Option<i32>,
     pub unclean_leader_election: bool,
     pub auto_leader_rebalance: bool,
-    /// The delay before leadership returns to a preferred replica, after its broker has returned or it has rejoined the
-    /// ISR. Kafka instead checks every `leader.imbalance.check.interval.seconds` (5 minutes). The default equals
-    /// librdkafka's `reconnect.backoff.max.ms`: a librdkafka client may take that long to reconnect to a broker that
-    /// was down, and until then could not reach a leader on that broker.
+    /// The delay before leadership moves back to a preferred replica, counted from when its broker came back or it
+    /// rejoined the ISR. Kafka instead checks every `leader.imbalance.check.interval.seconds` (5 minutes). The default
+    /// equals librdkafka's `reconnect.backoff.max.ms`. A librdkafka client may take that long to reconnect to a broker
+    /// that was down, and until then could not reach a leader on that broker.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
     /// Whether this node's file system is case-insensitive. The brokers' file systems are assumed to be alike.
     pub is_case_insensitive: bool,
-    /// How long a deleted topic can be undeleted.
+    /// For how long after its deletion a topic can still be undeleted.
     pub deleted_topic_retention_ms: i64,
     /// `controller.quota.window.*`.
     pub quota_window: Window,
     /// The SCRAM users that a new cluster starts with. They are ignored once the cluster is formed.
     pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
-    /// All settings in server.properties, by name. They provide the defaults against which topic settings are
-    /// validated.
+    /// All settings in server.properties, by name. When a topic's settings are validated, these supply defaults for
+    /// the values that the topic does not set.
     pub file: StaticSettings,
 }
 

@@ -11,9 +11,9 @@ use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::maybe_complete_reassignment;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
-/// The maximum number of leader epoch bumps that one request writes (see `PartitionIsr::log_epoch`). Each bump needs
-/// its own record, because older releases can replay only an increase by one. A replica that needs a higher epoch sends
-/// another request.
+/// The maximum number of leader epoch bumps for one request. A replica can ask for a leader epoch above those in its
+/// log (`PartitionIsr::log_epoch`). Each bump needs its own record, because older releases can replay only an increase
+/// by one. A replica that needs more bumps sends another request.
 const MAX_EPOCH_RECORDS: usize = 10_000;
 
 /// A leader's request to change the ISR of its partitions.
@@ -118,7 +118,8 @@ fn alter_one(
     let election = Election {
         context,
         draft,
-        // `check_epochs` has verified that the sender is the leader. It may keep leading even in controlled shutdown.
+        // Accept only the sender as the leader, even if it is in controlled shutdown. `check_epochs` has verified that
+        // it is the current leader.
         acceptable: &|id| id == sender.broker,
     };
     let settled = election.change_for(topic, wanted.at.partition, before, &Target { isr, ..Target::default() });
@@ -134,7 +135,7 @@ fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr
     if wanted.leader_epoch < before.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
     }
-    // If either epoch is above this controller's value, the sender has newer metadata from another controller.
+    // An epoch above this controller's value must come from a newer controller, so this one is no longer active.
     if wanted.leader_epoch > before.leader_epoch || wanted.partition_epoch > before.partition_epoch {
         return Err(ErrorCode::NotController);
     }
@@ -170,8 +171,8 @@ fn check_members(
         if member.broker == sender.broker {
             return member.broker_epoch == sender.broker_epoch || member.broker_epoch == BrokerEpoch::NONE;
         }
-        // Also check the replica's directory. A leader may try to add a follower back to the ISR before it learns that
-        // the follower's disk has failed.
+        // Also check that the replica's log directory is online. A leader may try to add a follower back to the ISR
+        // before it learns that the follower's disk has failed.
         image.broker(member.broker).is_some_and(|b| {
             b.broker_epoch == member.broker_epoch
                 && b.state == BrokerState::Unfenced

@@ -6,7 +6,7 @@ use raftsman_types::{BrokerId, ErrorCode};
 use super::election::{Election, Target, without};
 use crate::decide::context::{DecisionContext, Draft};
 
-/// Returns the partition change for a corruption report, after which the `intact` replica is the leader.
+/// Handles a broker's report that its replica is corrupt. Returns the change that makes or keeps `intact` the leader.
 ///
 /// A corrupt leader stays in the ISR, because it repairs its log in place. A corrupt follower leaves the ISR and the
 /// ELR, because a follower reports corruption only if it has to replicate the log again. The leader epoch is always

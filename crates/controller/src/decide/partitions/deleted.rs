@@ -32,9 +32,9 @@ const MAX_ABANDONED_PREFIXES: usize = 100_000;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
-    /// The replicas whose files the sender has lost. Their topics are deleted, or have been undeleted since. An entry
-    /// is ignored if its partition epoch is outdated, because the sender may have replicated the records again in the
-    /// meantime.
+    /// The sender's replicas of deleted topics whose files are gone. A topic may have been undeleted before this report
+    /// arrives. The sender may then have replicated the records again, so an entry with an outdated partition epoch is
+    /// ignored.
     pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
     /// Deleted topics whose objects the sender has finished removing from object storage.
     pub emptied: Vec<TopicId>,
@@ -45,8 +45,8 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
     let topic_id = topic.id;
     let deleted_at = context.wall_time;
     let retention_ms = context.settings.deleted_topic_retention_ms;
-    // Retain the topic only if it is within the size limits for topic creation, because an undeletion also has to fit
-    // into one metadata log entry.
+    // An undeletion recreates all partitions in one metadata log entry, as a topic creation does. So retain the topic
+    // for undeletion only if it is within the size limits for creating a topic.
     let replication_factor = topic.partitions.values().map(|state| state.replicas.len()).max().unwrap_or(0);
     let fits = check_limits(topic.partitions.len(), replication_factor, MAX_PARTITIONS_PER_REQUEST).is_ok();
     if retention_ms > 0 && fits && features::has_remote_logs(draft.image()) {

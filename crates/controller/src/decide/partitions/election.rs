@@ -26,8 +26,8 @@ pub(in crate::decide) struct Target {
     pub leader: Option<BrokerId>,
     /// Forces an unclean election if no clean one is possible, regardless of `unclean.leader.election.enable`.
     pub unclean: bool,
-    /// Whether the election must finish now, instead of leaving the partition leaderless until the replicas report
-    /// their logs.
+    /// Whether to elect a leader now. Otherwise, if no in-sync replica can lead, the partition may stay leaderless
+    /// until its replicas have reported the state of their logs.
     pub is_immediate: bool,
 }
 
@@ -59,8 +59,8 @@ impl Election<'_> {
         }
         let mut change = change_between(topic, partition, before, &after)?;
         if is_unclean {
-            // Set the recovery state even if the partition was already recovering, because this field is what marks the
-            // record as an unclean election.
+            // Set the recovery state even if it is unchanged, because readers of the record recognize an unclean
+            // election by this field.
             change.recovery_state = Some(RecoveryState::Recovering);
         }
         Some(change)
@@ -106,7 +106,8 @@ impl Election<'_> {
             after.last_known_leader = None;
             return false;
         }
-        // No member of the ISR can lead. All members have every committed record, so they move to the ELR.
+        // No member of the ISR can lead. Its members still have every committed record, so they move to the ELR, unless
+        // their logs are known to be incomplete.
         let outage = Outage::new(self, topic, partition, before, wanted);
         let is_eligible = |id: &BrokerId| after.isr.contains(id) || after.elr.contains(id);
         after.elr =
@@ -137,9 +138,9 @@ impl Election<'_> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
-    /// Returns a candidate's sort key, where the lowest is the best. The order is: brokers that are not demoted, then
-    /// demoted brokers, each by fewest leaderships. Brokers that have just rejoined the cluster come last, by broker
-    /// epoch, because clients take several seconds to reconnect to them.
+    /// Returns a candidate's sort key; the lowest is the best. Brokers that are not demoted precede demoted ones, and
+    /// within each class fewer leaderships are better. Brokers that have just rejoined the cluster come last, because
+    /// clients take several seconds to reconnect to them. Among those, the earliest registration is best.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
         if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)

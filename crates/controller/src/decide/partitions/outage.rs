@@ -1,8 +1,8 @@
-//! Leader election for a partition in which no in-sync replica can lead. The leader is chosen by comparing the logs
-//! that the replicas' brokers report.
+//! Leader election for a partition in which no in-sync replica can lead. Each replica's broker reports the state of its
+//! log, and the controller compares these reports to choose the leader.
 //!
-//! Brokers report a log only after they see that its partition has no leader. An election that waits
-//! for a report therefore leaves the partition without a leader, and is repeated later.
+//! A broker reports a log only after it sees that the partition has no leader. So if a report is missing, the
+//! controller leaves the partition without a leader, and repeats the election later.
 
 use std::time::Duration;
 
@@ -76,9 +76,9 @@ impl<'a> Outage<'a> {
         witnesses.map(|(witness, _)| witness)
     }
 
-    /// Looks for a leader in four stages: the ELR, the last known leader, the most complete replica after a rollback of
-    /// log directories, and an unclean election. The first stage that has a candidate decides. Returns `None` if there
-    /// is no candidate, or if the deciding stage has to wait for other brokers.
+    /// Looks for a leader in four stages: the ELR, the last known leader, the most complete replica if log directories
+    /// were restored from older copies, and an unclean election. The first stage that has a candidate decides. Returns
+    /// `None` if there is no candidate, or if that stage has to wait for other brokers.
     pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
         let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
         if !eligible.is_empty() {
@@ -91,9 +91,10 @@ impl<'a> Outage<'a> {
         leader.map(|leader| Elected { leader, is_unclean: true })
     }
 
-    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. If the last known
-    /// leader provably lacks committed records, it is returned only if a replica with those records can serve. In that
-    /// case, `best_of_trusted` elects the more complete replica instead.
+    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve.
+    ///
+    /// If the log reports prove that it lacks committed records, it is a candidate only while a replica with those
+    /// records can serve too. `best_of_trusted` then elects that more complete replica in its place.
     fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let id = leaderless.last_known_leader?;
         if !leaderless.elr.is_empty() || !self.can_serve(id) {
@@ -179,8 +180,8 @@ impl<'a> Outage<'a> {
         if self.wanted.unclean {
             return false;
         }
-        // A partition is in the state `Recovering` after a replica was rolled back. If such a partition has only one
-        // candidate, that candidate may be the rolled-back replica.
+        // A partition is `Recovering` after an unclean election, and also after a replica was restored from an older
+        // copy of its disk. If there is only one candidate, it may be such a stale replica.
         let may_be_stale = candidates.len() == 1 && leaderless.recovery_state == RecoveryState::Recovering;
         let is_added = |id: &BrokerId| leaderless.adding_replicas.contains(id);
         if !may_be_stale && !candidates.iter().all(is_added) {
@@ -207,7 +208,8 @@ impl<'a> Outage<'a> {
         self.since_last_log < SECOND_CANDIDATE_TIMEOUT && self.awaits_second_candidate(candidates)
     }
 
-    /// Whether a running broker has yet to report its log, and there will be another log to compare it with.
+    /// Whether a running broker has yet to report its log. False if that would be the only log, because there is then
+    /// nothing to compare.
     fn awaits_log_report(&self) -> bool {
         let pending = self.before.replicas.iter().filter(|id| self.is_running(**id) && self.is_pending(**id)).count();
         pending > 0 && pending + self.known_logs().count() > 1
@@ -235,8 +237,8 @@ impl<'a> Outage<'a> {
         self.election.successor(candidates.iter().copied().filter(|id| self.position(*id, candidates) == best))
     }
 
-    /// Returns a key that orders candidates by the completeness of their logs. If any candidate does not support log
-    /// reports, returns `None` for all of them, so that they compare equal.
+    /// Returns a sort key that is greater for a more complete log. If any candidate's broker is unable to report its
+    /// logs, the key is `None` for every candidate, so that they all compare equal.
     fn position(&self, id: BrokerId, candidates: &[BrokerId]) -> Option<impl Ord + use<>> {
         let log = self.log(id).filter(|_| !self.has_unsupported(candidates))?;
         Some((!self.is_proven_incomplete(id), log.position()))
@@ -274,9 +276,9 @@ impl<'a> Outage<'a> {
         self.wanted.registering == Some(id) || (is_alive && !(context.is_stopping)(id))
     }
 
-    /// Whether a broker has yet to register, or has only just registered, after a takeover from Kafka. Elections wait
-    /// for such brokers, because all partitions start leaderless after a takeover and the first broker to register
-    /// would otherwise lead them all.
+    /// In a cluster that was taken over from Kafka, whether a broker has yet to register, or is alive but still fenced.
+    /// An automatic unclean election waits while such a broker is in the ELR or is the last known leader. All
+    /// partitions are leaderless after a takeover, so the first broker to register would otherwise lead them all.
     fn is_arriving(&self, id: BrokerId) -> bool {
         let Some((origin, broker)) = self.image.origin.zip(self.image.broker(id)) else { return false };
         let is_starting = broker.state == BrokerState::Fenced && (self.election.context.liveness)(id) != Liveness::Gone;
@@ -294,13 +296,14 @@ impl<'a> Outage<'a> {
         }
         let has_failed = !is_running && self.election.context.reports.has_failed(absent);
         let timeout = if has_failed { FAILED_BROKER_TIMEOUT } else { MAINTENANCE_TIMEOUT };
-        // Do not wait if the candidate cannot report its log, because only a log report makes the controller retry the
-        // election after the timeout.
+        // Do not wait if the candidate's broker is unable to report its log. The controller schedules the retry of an
+        // election when a log report arrives, so without a report nothing would end the wait.
         self.image.broker(absent).is_some() && self.since_last_log < timeout && !self.has_unsupported(&[candidate])
     }
 
-    /// Returns a replica whose log directory is missing, as a last-resort leader with an empty log. Unless an operator
-    /// forces the election, returns `None` as long as any registered broker, running or not, may have records.
+    /// The last resort: returns a replica whose log directory is missing, which would lead with an empty log. Returns
+    /// `None` while any registered broker, running or not, may still have records of the partition, unless an operator
+    /// forces the election.
     fn empty_candidate(&self) -> Option<BrokerId> {
         let image = self.image;
         let replicas = &self.before.replicas;

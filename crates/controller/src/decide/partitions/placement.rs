@@ -84,8 +84,8 @@ impl Placement {
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
-                // On a tie in replicas, prefer the broker that leads more partitions. A broker that leads fewer
-                // partitions will soon be chosen as a leader, and gets its next replica that way.
+                // If two brokers have equally many replicas, prefer the one that leads more partitions. The other one
+                // will soon be chosen as a leader, which gives it another replica anyway.
                 (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };

@@ -1,9 +1,9 @@
 //! Detects that sled has lost flushed writes, by recording the number of flushed writes in a separate marker file.
 //!
-//! sled mistakes corruption in its file for an interrupted write, and drops everything after the corrupt position. The
-//! store also keeps a write count inside sled, so writes were lost if that count is below the marker's count. The
-//! marker is written after each flush and is not flushed itself. A stale marker can therefore miss a loss, but never
-//! causes a false alarm.
+//! sled mistakes corruption in its file for an interrupted write, and drops everything after the corrupt position. To
+//! detect this, the store counts its writes both inside sled and in the marker. If sled's count is the lower one,
+//! writes were lost. The marker is written after each flush, but is not flushed itself, so it may be stale. A stale
+//! marker can miss a loss, but never causes a false alarm.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -48,8 +48,8 @@ impl FlushMarker {
         self.writes
     }
 
-    /// Raises the recorded write count to `writes`. The count never decreases, so that a store that has lost writes is
-    /// still detected at the next startup.
+    /// Raises the recorded write count to `writes`, but never lowers it. Startup detects lost writes by comparing the
+    /// store's own count with this one, so lowering it would hide a loss.
     pub fn advance(&mut self, writes: u64) -> io::Result<()> {
         if writes > self.writes {
             self.file.write_all_at(&encode(writes), 0)?;

@@ -53,7 +53,7 @@ impl SledStore {
         Ok(store)
     }
 
-    /// Like [`SledStore::open`], but accepts a store that has lost writes.
+    /// Like [`SledStore::open`], but does not fail if the store has lost writes that it had flushed.
     pub fn open_incomplete(path: &Path) -> io::Result<SledStore> {
         let created = !path.exists();
         fs::create_dir_all(path)?;
@@ -77,9 +77,9 @@ impl SledStore {
         Ok(store)
     }
 
-    /// Whether the store must be rewritten with smaller values to be durable. That is the case if sled has moved large
-    /// pages to `blobs/`, which it never flushes. It is also the case if an earlier release wrote values over
-    /// [`MAX_VALUE_BYTES`], which can produce such pages.
+    /// Whether the store must be rewritten with smaller values. sled keeps large pages as files in `blobs/` and never
+    /// flushes them, so they are not durable. Returns true if such files exist, or if an earlier release wrote values
+    /// over [`MAX_VALUE_BYTES`], which can produce such pages.
     pub fn has_large_pages(&self) -> io::Result<bool> {
         let has_files = match fs::read_dir(self.path.join("blobs")) {
             Ok(mut entries) => entries.next().transpose()?.is_some(),

@@ -41,17 +41,17 @@ impl Quorum {
         }
     }
 
-    /// Returns the configured controllers that should be voters but are not, with their addresses. Returns nothing
-    /// unless this controller is both the leader and a voter. The configuration of any other controller has no effect
-    /// on the voters.
+    /// Returns the configured controllers that should be voters but are not, with their addresses. The result is empty
+    /// unless this controller is both the leader and a voter, because only the configuration of such a controller
+    /// decides who the voters are.
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
         let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
         let is_voter = |id| members(id).any(|member| member.is_voter);
         if state.leads_in_term.is_none() || !is_voter(self.node_id()) {
             return BTreeMap::new();
         }
-        // Do not report an initial controller that is now an observer, because an operator may have removed it from the
-        // voters.
+        // An initial voter counts as absent only if it is not a member at all. If it is an observer, an operator may
+        // have removed it from the voters on purpose.
         let mut absent = self.address_book.initial_voters().clone();
         absent.retain(|id, _| members(*id).next().is_none());
         absent.extend(self.in_other_clusters.lock().clone());

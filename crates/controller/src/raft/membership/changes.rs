@@ -96,9 +96,9 @@ impl Quorum {
         if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
     }
 
-    /// Checks whether member `raft_id` is still running at its `known` address, although another process with the same
-    /// Raft id has reported the new address `moved`. If so, returns the address at which the original process
-    /// responded.
+    /// A process with the Raft id of an existing member has reported the new address `moved`. Checks whether the member
+    /// has really moved, or is still running at its `known` address. In the latter case, returns the address at which
+    /// the original process responded.
     async fn original_of(&self, raft_id: RaftId, known: &QuorumNode, moved: &QuorumNode) -> Option<String> {
         if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
             return None;
@@ -130,8 +130,8 @@ impl Quorum {
         })
     }
 
-    /// Returns an error message if another process runs with the joiner's `node.id`. The joiner is then misconfigured,
-    /// and not a node that lost its disk.
+    /// Returns an error message if another running controller has the same `node.id` as the joining one. That means
+    /// that the joining controller is misconfigured, rather than a member that returns after losing its disk.
     async fn node_id_in_use(&self, membership: &Membership, joiner: &QuorumNode) -> Option<String> {
         let own = self.address_book.own();
         if joiner.node_id == own.node_id {
@@ -250,15 +250,15 @@ impl Quorum {
         let own = self.address_book.listed();
         let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
         if own.len() <= 1 {
-            // Ignore a `controller.quorum.voters` with at most one entry, which only configures a single-node cluster.
-            // Other controllers may have joined since, and an operator may have removed this controller from the
-            // voters.
+            // Ignore a `controller.quorum.voters` with at most one entry. Such a value only describes how a single-node
+            // cluster began. Other controllers may have joined since, and an operator may have removed this controller
+            // from the voters. Enforcing the value would undo those changes.
             BTreeSet::new()
         } else if voters.contains(&metrics.id) {
             own.into_keys().collect()
         } else {
             // This leader was removed from the voters, but leads until it stops. Its own `controller.quorum.voters` is
-            // outdated, so use the lists of the current voters.
+            // outdated, so ask the current voters for their values of that setting.
             listed_by_all(&voters, &self.describe_members(metrics).await)
         }
     }

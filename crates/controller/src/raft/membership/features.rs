@@ -14,8 +14,8 @@ use crate::raft::quorum::description::Description;
 /// How many times a controller is asked for its features. Retries are needed, because a cached connection may be stale
 /// and a busy controller may respond late.
 const ATTEMPTS: usize = 3;
-/// How many times a controller is asked for its features and initial users during cluster formation. It is higher than
-/// `ATTEMPTS`, because a new cluster collects them only once.
+/// How many times a controller is asked for its features and initial users during cluster formation. This is more than
+/// `ATTEMPTS`, because the cluster is formed only once, from the answers that have arrived by then.
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {

@@ -30,8 +30,8 @@ use crate::raft::types::{QuorumNode, RaftId};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(50);
-/// How long a `node.id` conflict or a rejected join request may persist before this controller stops. The delay gives a
-/// node that is being replaced time to exit.
+/// How long a `node.id` conflict or a rejected join request may persist before this controller stops. If this node
+/// replaces another one with the same `node.id`, the delay gives the old node time to exit.
 const REJECTED_FOR: Duration = Duration::from_secs(5);
 /// How long a controller waits for a cluster before it logs the reason for waiting.
 const LOG_AFTER: Duration = Duration::from_secs(1);
@@ -131,8 +131,8 @@ impl Quorum {
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
         } else if own_entry.is_some() {
-            // This controller is a member, but its address has changed. If it is the only voter, there is no other
-            // controller to ask, so it updates the membership itself. The next attempt checks the result.
+            // This controller is a member whose address has changed, and no other member responds. If it is the leader,
+            // for example as the only voter, it records the new address itself. The next attempt checks the result.
             if self.state().leads_in_term.is_some() {
                 self.admit(own_id, self.address_book.own().clone()).await;
             }
@@ -150,8 +150,8 @@ impl Quorum {
         Ok(false)
     }
 
-    /// Fails if this node was in a cluster before. An empty metadata log must not form a cluster over existing data,
-    /// because brokers delete replicas of topics that the metadata does not contain.
+    /// Fails if this node was in a cluster before. Its metadata log is now empty, so a newly formed cluster would have
+    /// no topics, and brokers would delete their replicas of the old cluster's topics.
     fn check_never_joined(&self) -> Result<(), String> {
         let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
         Err(format!(
@@ -269,9 +269,9 @@ impl Quorum {
         }
     }
 
-    /// Handles a candidate's request that this controller promise to form a cluster only with that candidate. Returns
-    /// whether the promise is granted. Only the candidate that holds an earlier promise can replace it, because its new
-    /// request proves that it has abandoned the earlier attempt.
+    /// Handles a candidate's request for a promise to form a cluster only with that candidate. Returns whether the
+    /// promise is granted. After promising one candidate, this controller rejects all others. The same candidate may
+    /// get a new promise, because asking again proves that it has abandoned its earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
         if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
             return Ok(false);

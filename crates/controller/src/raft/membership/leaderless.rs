@@ -31,7 +31,8 @@ impl Quorum {
             let membership = metrics.borrow_and_update().membership_config.membership().clone();
             let is_changing = membership.get_joint_config().len() > 1;
             let voters = voters_of(&membership);
-            // Log a new role only once the membership change is complete, because the old voter set applies until then.
+            // Log when this controller becomes a voter or an observer. Wait until the membership change is complete,
+            // because the old voter set still applies until then.
             let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
             if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
                 let change = match votes {
@@ -126,7 +127,8 @@ fn sentence(
         };
         missing.insert(*id, format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
     }
-    // Return `None` if a majority of each voter set is present, because an election is then in progress.
+    // If a majority is present, no voters need to be started and an election is in progress, so return `None`. During a
+    // membership change there are two voter sets, and each needs a majority.
     let counts = membership.get_joint_config().iter();
     let mut counts = counts.map(|set| (set.iter().filter(|id| !missing.contains_key(id)).count(), set.len()));
     let (present, of) = counts.find(|(present, of)| 2 * present <= *of)?;

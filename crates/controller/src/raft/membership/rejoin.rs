@@ -11,8 +11,8 @@ use super::formation::Search;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::participation::Participation;
 
-/// The minimum pause between two calls of `Quorum::verify`. At startup, verification is retried at this interval until
-/// it succeeds or `STARTING_FOR` has passed.
+/// The minimum pause between two calls of `Quorum::verify`, which compares this controller's log with the others'. At
+/// startup, the call is retried at this interval until it succeeds or `STARTING_FOR` has passed.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const STARTING_FOR: Duration = Duration::from_secs(10);
 const LEADERLESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -50,7 +50,8 @@ impl Quorum {
         let mut informed = self.verification.leader_known_to.subscribe();
         while informed.wait_for(Option::is_some).await.is_ok() {
             let mut search = Search::new();
-            // Suppress the "joined" log message, unless the quorum had actually removed this controller.
+            // Log a successful join only if the quorum had removed this controller. Setting `is_admitted` suppresses
+            // that log message.
             search.is_admitted = self.participation() != Participation::Replaced;
             loop {
                 let member = informed.borrow().clone().filter(|_| !self.has_leader());

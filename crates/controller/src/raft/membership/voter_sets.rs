@@ -44,9 +44,10 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // Promote the learner only if a majority is alive to commit the change now. Otherwise the change would stay
-        // pending and need the learner's acknowledgement later. That acknowledgement would never arrive if the
-        // learner's node restarted with its original disk and Raft id.
+        // The learner is alive, and the voter that it replaces (same node, older Raft id) is not. Promote the learner
+        // only if a majority is alive to commit the change now. A change left pending would need the learner's
+        // acknowledgement later. If the node then restarted with its original disk and Raft id, the learner would be
+        // gone and the change could never commit.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))

@@ -131,8 +131,8 @@ impl Quorum {
         let responses = self.describe_members(&metrics).await;
         self.check_unlisted(&responses)?;
         let membership = metrics.membership_config.membership();
-        // A zero directory id matches any directory, because clients see no directory id for a voter that comes from
-        // `controller.quorum.voters`.
+        // A zero directory id in the request matches any directory. Clients are shown no directory id for a voter from
+        // `controller.quorum.voters`, so they could not remove that voter otherwise.
         let is_its_directory = |id: DirectoryId| directory_id == DirectoryId::ZERO || id == directory_id;
         let is_meant = |id: &RaftId| {
             membership.get_node(id).is_some_and(|node| node.node_id == node_id && is_its_directory(node.directory_id))
@@ -238,8 +238,8 @@ impl Quorum {
                 wants_vote: true,
             };
             match timeout(JOIN_TIMEOUT, client.join(request)).await {
-                // Return immediately on success. If the loop continued and an operator removed this voter before the
-                // next iteration, the voter would add itself again.
+                // This controller has become a voter, so stop asking to join. Otherwise, if an operator removed it
+                // before the next iteration, it would add itself again.
                 Ok(Ok(reply)) if reply.get_ref().joined => return,
                 Ok(Err(status)) if status.message() != last_rejection => {
                     tracing::warn!("this controller cannot become a voter yet: {}", status.message());

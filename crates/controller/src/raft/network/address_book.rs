@@ -7,10 +7,10 @@ use raftsman_types::{BrokerId, CollectMap};
 use crate::config::{ControllerConfig, Voter};
 use crate::raft::types::{QuorumNode, format_address};
 
-/// The addresses of the controllers. A member can have up to three addresses, which are tried in turn. The first is the
-/// address in `controller.quorum.voters`, because operators who move a controller update that setting. The second is
-/// the address that the member reported when it joined, because the operator may have updated only that member's
-/// configuration. The third is a newly reported address that no leader has recorded yet.
+/// The addresses of the controllers. A member can have up to three addresses, which are tried in this order. First
+/// comes its address in this node's `controller.quorum.voters`, which operators update when they move a controller.
+/// Second comes the address that the member reported when it joined, in case the operator updated only that member's
+/// configuration. Last comes a newly reported address that no leader has recorded yet.
 #[derive(Debug)]
 pub(in crate::raft) struct AddressBook {
     voters: BTreeMap<BrokerId, (String, u16)>,

@@ -131,9 +131,9 @@ impl Network {
         Ok(self.connection.insert((address, made)).1.clone())
     }
 
-    /// Returns the client for a vote request. If the listener is secured, reuses the cached connection in `Peers`.
-    /// openraft creates a new `Network` for each vote, and a new TLS handshake with authentication would take longer
-    /// than an election round.
+    /// Returns the client for a vote request. openraft creates a new `Network` for each vote, which would normally open
+    /// a new connection. On a secured listener, the TLS handshake and authentication would take longer than an election
+    /// round, so the cached connection in `Peers` is used instead.
     fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
         if !matches!(self.peers.security, Security::Plaintext) {
             let address = self.address_book.address_of(&self.node);
@@ -142,9 +142,10 @@ impl Network {
         self.client()
     }
 
-    /// Records the entries that the member has acknowledged, and returns the response to pass to openraft. If the
-    /// member has lost an entry that it had acknowledged, returns `HigherVote` to force a new term. Within one term,
-    /// openraft asserts that such a loss never happens, and would not resend the entry.
+    /// Records the entries that the member has acknowledged, and returns the response to pass to openraft.
+    ///
+    /// A member may lose an entry that it has acknowledged. openraft asserts that this never happens within one term,
+    /// and would not resend the entry. In that case, this function returns `HigherVote` to force a new term.
     fn track_progress(
         &self,
         rpc: &AppendEntriesRequest<TypeConfig>,

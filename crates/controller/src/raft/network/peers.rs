@@ -25,7 +25,8 @@ pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
     RaftClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// Cached connections to other controllers, one per address. Raft's appends and snapshots use separate connections.
+/// Cached connections to other controllers, one per address. Raft's AppendEntries and snapshot requests do not use this
+/// cache, but open their own connections.
 #[derive(Debug)]
 pub(in crate::raft) struct Peers {
     pub(super) security: Security,

@@ -31,7 +31,8 @@ impl CatchUp {
     /// the commit index.
     pub fn target_of(request: &AppendEntriesRequest<TypeConfig>) -> Option<u64> {
         let committed = request.leader_commit.filter(|id| id.leader_id.term == request.vote.leader_id.term)?;
-        // Include the request's last entry, because a restarted leader's stored commit index may lag behind its log.
+        // Also wait for the request's last entry. A leader that has restarted may report a stored commit index that is
+        // lower than what was really committed.
         let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         Some(committed.index.max(last.map_or(0, |id| id.index)))
     }

@@ -65,7 +65,7 @@ impl Quorum {
             self.farthest.send_replace(farthest);
             self.update_pace();
             let pace = pace_for(farthest, self.heartbeat_interval());
-            // Log only when the slowdown factor crosses 2, because a busy machine causes smaller changes.
+            // Log only when the factor that slows Raft's clock crosses 2. Smaller factors may just mean a busy machine.
             if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }

@@ -33,9 +33,9 @@ use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
 /// The initial timeout for asking the other voters for their last log ids.
 const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
-/// The initial backoff before the member with the most up-to-date log repeats its election. The backoff doubles each
-/// time. An election needs two flushes, so on a slow disk a short backoff would cancel each election before it
-/// completes.
+/// How long the member with the most up-to-date log waits before it first repeats an election that it has not won yet.
+/// The wait doubles each time. A new election cancels the previous one, which needs two flushes, so with a fixed short
+/// wait no election would complete on a slow disk.
 const REPEAT: Duration = Duration::from_millis(12);
 /// The length of an election round: how long the voter with the most up-to-date log gets to win before the voters
 /// compare their logs again.
@@ -51,8 +51,8 @@ const REOPEN: Duration = Duration::from_millis(20);
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
-/// The minimum time between attempts to replace a leader that is demoted for being slow. Attempts are limited because
-/// each may leave the quorum briefly without a leader.
+/// The minimum time between attempts to replace a Raft leader whose node has been demoted for being slow. Each attempt
+/// may leave the quorum briefly without a leader, so attempts must be rare.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The role of a surviving member while the leader is replaced.
@@ -105,7 +105,8 @@ impl Quorum {
             () = self.wait_until_handover_due(node, *handover_at) => false,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
-        // A different Raft id at the leader's address means that the leader's node has restarted without its disk.
+        // If this member was connected to the leader before, and a different Raft id now responds at the leader's
+        // address, the leader's node has restarted with an empty disk. The old leader is then gone for good.
         let is_gone = is_other_member && *watched == Some(leader);
         if is_gone || self.is_dead_everywhere(node).await {
             tracing::info!(
@@ -178,8 +179,9 @@ impl Quorum {
         pb::Envelope { cluster_id, from: self.identity.raft_id(), to }
     }
 
-    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. In the first round,
-    /// every voter starts an election, because voting for itself stops a voter from honoring the old leader's lease.
+    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. A voter rejects all
+    /// candidates while the old leader's lease lasts, unless it has started an election itself. So in the first round,
+    /// every voter starts one.
     async fn replace(&self, dead: RaftId) {
         let give_up = Instant::now() + FAST_ELECTION_TIMEOUT;
         let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
@@ -240,10 +242,10 @@ impl Quorum {
         }
     }
 
-    /// Repeats the election with a growing backoff, for at most one round. Starting a new election before the votes are
-    /// flushed would cancel the previous election, and cause more flushes on every member. The backoff is therefore at
-    /// least twice the time that this member took to flush its own vote. That allows for two more flushes: one by the
-    /// other voters, and one by this member as the new leader.
+    /// Repeats the election with a growing backoff, for at most one round (`BEST_MEMBER_TIMEOUT`). An election
+    /// completes only after two more flushes: the other voters flush their votes, and this member flushes as the new
+    /// leader. Starting a new election sooner would cancel it, and cause more flushes on every member. So the backoff
+    /// is at least twice the time that this member took to flush its own vote.
     async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let deadline = Instant::now() + round_timeout;
@@ -262,8 +264,8 @@ impl Quorum {
         }
     }
 
-    /// Starts an election unless there is a new leader. Reads Raft's state directly, because the metrics show a new
-    /// leader only after that leader's vote is flushed.
+    /// Starts an election unless a leader other than `dead` has been elected. Reads Raft's state directly, because
+    /// openraft's metrics lag behind: they show a new leader only after that leader's vote is flushed.
     async fn elect_unless_replaced(&self, dead: RaftId) {
         let vote = self.raft.with_raft_state(|state| *state.vote_ref()).await;
         let is_replaced = vote.is_ok_and(|vote| vote.committed && vote.leader_id.node_id != dead);

@@ -122,10 +122,11 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     let config = Config {
         cluster_name: "raftsman".to_owned(),
         heartbeat_interval: timings.heartbeat_ms,
-        // Disable openraft's heartbeats, and use `send_heartbeats` instead. The `distance` module slows openraft's
-        // clock down for distant controllers, which would make openraft's heartbeats too infrequent.
+        // Disable openraft's heartbeats, and use `send_heartbeats` instead. When round trips between controllers are
+        // long, the `distance` module slows openraft's clock down, which would make its heartbeats too infrequent.
         enable_heartbeat: false,
-        // `verification` enables elections once the metadata directory is verified.
+        // Elections start disabled, except on a new controller. The `verification` module enables them once it has
+        // checked that this controller's metadata directory is neither outdated nor a copy.
         enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
         election_timeout_max: timings.election_timeout_max_ms,
@@ -163,9 +164,9 @@ impl Quorum {
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         if let Some(vote) = vote.filter(|vote| vote.committed) {
-            // Mark the stored vote as uncommitted, so that this node starts without a known leader. Otherwise a former
-            // leader would resume its term, although its log may have been rolled back. Likewise, a former follower
-            // would reject candidates until the old leader's lease expires.
+            // A committed vote tells openraft who the leader is. Mark the stored vote as uncommitted, so that this node
+            // starts without a known leader. Otherwise a former leader would resume its term, although its log may have
+            // been rolled back. And a former follower would reject candidates until the old leader's lease expires.
             log.save_vote(&Vote { committed: false, ..vote }).await.map_err(|e| format!("Raft cannot start: {e}"))?;
         }
         let is_new = identity.binding().is_none();
@@ -198,7 +199,8 @@ impl Quorum {
             announced_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
-            // Allow twice the election timeout, so that one slow disk does not end a leadership.
+            // A leader waits for twice the election timeout before it assumes that it has lost its majority, so that
+            // one slow disk does not end its leadership.
             quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
             unclean_elections: Counter::default(),
             leads_since: Mutex::new((0, Instant::now())),
@@ -278,8 +280,8 @@ impl Quorum {
         }
     }
 
-    /// Sends heartbeats while this controller is the leader. openraft's own heartbeats would be too infrequent when its
-    /// clock is slowed down for distant controllers.
+    /// Sends heartbeats while this controller is the leader. When round trips between controllers are long, openraft's
+    /// clock is slowed down, and its own heartbeats would then be too infrequent.
     ///
     /// No heartbeats are sent while the metadata store is stalled, so that the other voters elect a new leader. The
     /// stall needs an explicit check, because Raft keeps running unless it is itself waiting for the stuck flush.

@@ -83,8 +83,8 @@ impl Own<'_> {
             .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
             .partition(|response| response.raft_id == self.raft_id);
         // If another process has this controller's Raft id, one of the two runs on a copy of the metadata directory.
-        // This process must stop if it is still `Unverified`, or if the other process responds at this controller's
-        // advertised address.
+        // This process is taken to be the copy, and must stop, if it is still `Unverified` or if the other process
+        // responds at this controller's advertised address.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
                 && (self.participation == Participation::Unverified || other.address == self.address)
@@ -103,9 +103,9 @@ impl Own<'_> {
         peers.retain(|peer| peer.log.reformed_at_ms >= self.log.reformed_at_ms || self.log.has_member(peer.raft_id));
         let (diverged, peers): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
-        // This controller must stop if the members with a diverged history prevail. They prevail if they are a majority
-        // of this controller's voters, or if they have a leader whose quorum has at least as many voters as this
-        // controller's quorum. If both quorums have a leader, the diverged quorum needs strictly more voters.
+        // The cluster has split if some peers' logs have diverged from this controller's log. This controller must then
+        // stop in two cases. Either those peers are a majority of its voters, or one of them leads a quorum with at
+        // least as many voters as this controller's quorum (strictly more, if this quorum has a leader too).
         let prevails = |other: &&&Description| {
             is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
@@ -146,8 +146,8 @@ impl Own<'_> {
         if self.may_start_election(peers) { Participation::Full } else { Participation::Unverified }
     }
 
-    /// Whether this controller has heard enough from its peers to start an election, while it is `Unverified` and knows
-    /// no leader.
+    /// Whether this controller may start an election, given its peers' responses. Called while it knows no leader and
+    /// is `Unverified`, that is, has heard neither from a leader nor from a majority since its start.
     fn may_start_election(&self, peers: &[&Description]) -> bool {
         if !self.has_majority(peers) {
             return false;
@@ -157,8 +157,8 @@ impl Own<'_> {
         if peers.iter().any(|peer| claims_leadership(peer)) {
             return false;
         }
-        // Give absent voters time to start, because an absent voter may hold the only evidence that a log was rolled
-        // back.
+        // Give absent voters time to start. An absent voter may be the only one that can show that another voter's log
+        // has lost entries, for example through a restore from a disk snapshot.
         self.has_waited || self.all_respond(&self.log, peers)
     }
 
@@ -167,9 +167,9 @@ impl Own<'_> {
         is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
     }
 
-    /// Whether every voter in `log` has responded. If a node responds under a new Raft id that `log` lists as a member,
-    /// the response also counts for the node's old id. That is safe because the leader that added the new id had all
-    /// entries that were committed under the old id.
+    /// Whether every voter in `log` has responded. A node that lost its log returns under a new Raft id. If `log` lists
+    /// that id as a member, the node's response also counts for its old id. That is safe because the leader that added
+    /// the new id had all entries that were committed under the old id.
     fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
         let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
         log.voters.iter().all(|voter| {

@@ -97,10 +97,10 @@ impl Quorum {
                 last_log_index: self.known_log_index(*id, &metrics),
             })
             .collect();
-        // Report no leader if this controller leads but is partitioned from the majority. In Raft, such a leader stays
-        // in office until it hears of a successor. It can commit nothing, but would still respond to brokers'
-        // heartbeats. Those brokers would then continue to lead partitions that have new leaders on the majority's
-        // side.
+        // Report no leader if this controller leads but is partitioned from the majority. In Raft, such a leader keeps
+        // its role until it hears of a successor. It can commit nothing, but would still respond to brokers'
+        // heartbeats. Those brokers would then keep leading partitions for which the majority has already elected new
+        // leaders.
         let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
         // Also report no leader while the metadata store is stalled, because Raft is then blocked and its metrics may
         // be stale.
@@ -125,8 +125,8 @@ impl Quorum {
         self.contacts.of(member.raft_id)
     }
 
-    /// Whether no majority has responded to this leader for too long. Before the first response, the time is measured
-    /// from the start of the leadership.
+    /// Whether this leader has gone longer than `quorum_silence` without a response from a majority of the voters.
+    /// Before the first such response, the time is measured from the start of the leadership.
     fn is_silent(&self, metrics: &Metrics) -> bool {
         if let Some(ms) = metrics.millis_since_quorum_ack {
             return u128::from(ms) > self.quorum_silence.as_millis();

@@ -237,8 +237,9 @@ impl Quorum {
         }
         let could_campaign = self.may_campaign();
         self.set_participation(own.decide(&peers));
-        // Compare the leader's whole entry, including its address. A leader with this controller's id at another
-        // address runs on a copy of this controller's metadata directory, and is not this controller.
+        // Look for peers that know a leader other than this controller. Compare the address as well as the id: a leader
+        // with this controller's id at another address is another process, running on a copy of this controller's
+        // metadata directory.
         let knows_leader = |peer: &&&Description| peer.leader.as_ref().is_some_and(|(_, leader)| leader != node);
         let informed = peers.iter().filter(knows_leader).max_by_key(|peer| peer.log.leads);
         self.verification.leader_known_to.send_replace(informed.filter(|_| !own.has_leader).map(|it| (*it).clone()));
@@ -254,8 +255,8 @@ impl Quorum {
     }
 
     /// Checks a leader's request before it is passed to Raft. `log_ids` identifies the entries in the request. Returns
-    /// `None` if the request may be passed on. If the leader must first win another election, returns a higher vote,
-    /// with which the caller rejects the request.
+    /// `None` if the request may be passed on. If the sender may already be deposed, returns a vote with a higher term.
+    /// The caller rejects the request with that vote, which forces a new election.
     ///
     /// # Errors
     /// This controller is stopping, because the leader's log contradicts a locally committed entry, or because of an
@@ -289,8 +290,9 @@ impl Quorum {
             (Some(_), outdated @ Participation::Outdated { .. }) => outdated,
             (Some(_), _) => Participation::Outdated { newest: None },
         });
-        // A controller that has lost log entries may also have forgotten that it voted for a newer leader than the
-        // sender. Force a new election, unless the sender became leader after the lost entries were written.
+        // This controller has lost log entries that it once acknowledged, so it may also have forgotten a vote. The
+        // sender could then be a deposed leader. Force a new election, unless the sender became leader after the lost
+        // entries were written.
         if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
             return Ok(Some(vote_after(lost.leader_id.term)));
         }
@@ -316,8 +318,9 @@ impl Quorum {
         if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
             return Err("this controller abstains until it has caught up".to_owned());
         }
-        // Histories need comparing only if the candidate's last entry comes from a newer leader than this controller's
-        // last entry. In an ordinary failover, both entries come from the same leader.
+        // Check that the candidate's log has the entries that this controller knows to be committed. This costs a
+        // request to the candidate, and is needed only if its last entry comes from a newer leader than this
+        // controller's last entry. In an ordinary failover, both come from the same leader.
         let leader_of = |log_id: Option<LogId>| log_id.map(|log_id| log_id.leader_id);
         if leader_of(request.last_log_id) <= leader_of(self.log_end()) {
             return Ok(());

@@ -55,8 +55,7 @@ impl Acknowledgements {
         self.changed.notified().await;
     }
 
-    /// Removes the entries of Raft ids that are no longer members, and writes the remaining entries durably to the
-    /// store.
+    /// Forgets the acknowledgements of Raft ids that have left the quorum, and writes the others durably to the store.
     pub async fn save(&self, is_member: impl Fn(RaftId) -> bool) -> io::Result<()> {
         self.by_member.lock().retain(|id, _| is_member(*id));
         self.store.write(vec![put(KEY, &pb::LogReport { acknowledged: self.to_pb(), ..Default::default() })])?;

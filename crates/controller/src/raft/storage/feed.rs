@@ -34,7 +34,7 @@ pub(crate) enum FeedRead {
     UpToDate,
     /// The next batches that the watcher lacks, oldest first.
     Batches(Vec<Bytes>),
-    /// The whole image, because the watcher's version is too old.
+    /// The whole image, sent if the batches that follow the watcher's version are no longer kept.
     Snapshot(Box<MetadataImage>),
 }
 

@@ -44,7 +44,7 @@ pub(crate) enum IdentityError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub cluster_id: Arc<str>,
-    /// The controller that this controller has promised to help form the cluster. It may be this controller itself.
+    /// The controller whose attempt to form the cluster this controller has promised to support, possibly itself.
     /// `None` if this controller joined an existing cluster instead.
     pub promised_to: Option<RaftId>,
 }
@@ -189,7 +189,8 @@ impl Identity {
             }
             next
         };
-        // The binding must be durable before it is returned, even if a concurrent call wrote it.
+        // Wait for the flush even if this call wrote nothing. A concurrent call may have written the binding, and it
+        // must be durable before it is returned.
         self.commit.wait_for_flush().await?;
         Ok(changed.or_else(|| self.binding()))
     }

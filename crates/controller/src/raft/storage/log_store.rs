@@ -238,8 +238,8 @@ impl LogStore {
         Ok(Some(pb::Checkpoint { log_id: Some(log_id_to_pb(&last.log_id)), checksum }))
     }
 
-    /// Atomically writes `entry`, a vote for the entry's leader, a commit index that covers the entry, and the writes
-    /// in `others`. Returns once they are flushed.
+    /// Stores `entry` as committed, bypassing Raft. One atomic write holds the entry, a vote for the entry's leader,
+    /// the commit index, and the writes in `others`. Returns once they are flushed.
     pub(super) async fn force_commit(&self, entry: Entry, others: Vec<Write>) -> io::Result<()> {
         let log_id = entry.log_id;
         let mut batch = put_entries([entry].into_iter())?;
@@ -263,8 +263,9 @@ impl LogStore {
         self.commit.expected_flush_time()
     }
 
-    /// Flushes the store. Raft receives no messages during a flush, so its clock is paused meanwhile. Otherwise a voter
-    /// with a slow disk would time out and start another election after storing each vote.
+    /// Flushes the store. Raft receives no messages during a flush, so its clock is paused meanwhile. Otherwise, on a
+    /// slow disk, the election timeout would expire while a vote is being stored, and each election would start
+    /// another.
     async fn flush(&self) -> io::Result<()> {
         let _pause = Pause::begin();
         self.commit.wait_for_flush().await
@@ -348,8 +349,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         write_entries(&*self.store, entries.into_iter()).map_err(|e| StorageIOError::write_logs(&e))?;
-        // Flush before returning. A background flush would gain nothing, because openraft waits for the callback before
-        // it does anything else.
+        // Flush before returning. A background flush would gain nothing, because openraft does no other work until
+        // `callback` reports that the entries are on disk.
         callback.log_io_completed(self.flush().await);
         Ok(())
     }

@@ -110,7 +110,7 @@ pub(crate) struct Storage {
     pub acknowledgements: Acknowledgements,
     /// The state machine, initialized from the newest snapshot.
     pub state_machine: StateMachine,
-    /// Publishes the applied metadata to the code outside of Raft.
+    /// Publishes the applied metadata to the parts of the controller outside the Raft module.
     pub feed: Arc<MetadataFeed>,
 }
 

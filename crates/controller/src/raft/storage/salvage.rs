@@ -25,7 +25,8 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
     }
     let kept = path.join(format!("corrupt-{number}"));
     fs::create_dir(&kept)?;
-    // The store moves last, so that a crash cannot leave the old snapshots next to a new, empty store.
+    // Move the snapshots first. If the store were moved first and the process then crashed, the next start would create
+    // an empty store next to the old snapshots.
     for name in [SNAPSHOTS, STORE] {
         if path.join(name).try_exists()? {
             fs::rename(path.join(name), kept.join(name))?;
@@ -36,7 +37,8 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
     Ok(kept)
 }
 
-/// Opens the store. If that fails, opens a copy of its data file, from which sled rebuilds its other files.
+/// Opens a store that may be corrupt. If that fails, copies only sled's data file (`db`) to a new directory and opens
+/// the copy, so that sled rebuilds its other files. Returns `None` if neither can be opened.
 pub(super) fn open_for_salvage(store: &Path) -> io::Result<Option<SledStore>> {
     let opened = unless_corrupt(SledStore::open_incomplete(store))?;
     let copy = store.join(SALVAGED);

@@ -98,16 +98,16 @@ impl StoppedController {
     /// The store cannot be read or written.
     pub(in crate::raft) async fn reform(mut self, own: QuorumNode, now_ms: u64) -> io::Result<()> {
         let Storage { identity, log, state_machine, feed, .. } = &mut self.0;
-        // After a corrupt directory was recovered (see `salvage`), its store is empty. Restore the cluster id from the
-        // image in that case.
+        // If the store has no cluster id, take it from the metadata image. This happens after `salvage` has recovered a
+        // corrupt metadata directory, which leaves the store empty.
         let binding = feed.image().cluster_id.map(|cluster_id| Binding { cluster_id, promised_to: None });
         identity.rebind(|stored| binding.filter(|_| stored.is_none())).await?;
         let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;
         let in_log = log.last_log_id()?;
         let last = in_log.max(in_snapshot).ok_or_else(|| io::Error::other("the metadata log is empty"))?;
         if in_log < in_snapshot {
-            // The controller stopped after installing a snapshot, so its log ends before the snapshot does. Purge the
-            // log, so that the entry appended below leaves no gap.
+            // The controller stopped after installing a snapshot but before purging its log, so the log ends before the
+            // snapshot does. Purge the log now, so that the entry appended below leaves no gap.
             log.purge(last).await.map_err(io::Error::other)?;
         }
         let vote = log.read_vote().await.map_err(io::Error::other)?.unwrap_or_default();

@@ -124,8 +124,8 @@ mod tests {
             let bytes = entry_to_pb(&entry(index)).encode_to_vec();
             let values = seal_pieces(index, 1, &bytes, VALUE_BYTES_BEFORE - HEAD_BYTES).unwrap();
             for (value, number) in values.into_iter().zip(0..) {
-                // sled rewrites a page only after ten changes. Write every eighth value twice, so that a rewrite
-                // happens when the page is full.
+                // The test needs a page so large that sled moves it to `blobs`. sled rewrites a page only after ten
+                // changes, so write every eighth value twice to cause a rewrite when the page is full.
                 if number % 8 == 0 {
                     store.apply(vec![Write::Put(log_key(index, number), Vec::new())]).unwrap();
                 }

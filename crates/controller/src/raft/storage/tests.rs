@@ -115,8 +115,8 @@ async fn everything_is_there_after_reopening() {
     assert_eq!(limited.len(), 2, "both fit into one message");
 }
 
-/// sled stores large pages in `blobs/` instead of its main file, and never flushes `blobs/`. A power failure could lose
-/// those pages.
+/// sled stores large pages in `blobs/` instead of its main file, and never flushes `blobs/`, so a power failure could
+/// lose them. No entry, however large, may therefore end up there.
 #[tokio::test]
 async fn entries_of_any_size_stay_in_sleds_file() {
     let home = tempfile::tempdir().unwrap();
@@ -150,7 +150,8 @@ async fn what_an_interrupted_start_left_is_no_corruption() {
     assert_eq!(open(&home).log.get_log_state().await.unwrap().last_log_id, Some(log_id(1, 1)));
 }
 
-/// openraft purges a follower's log while the snapshot that replaces the log is still being installed.
+/// openraft asks to purge a follower's log while the snapshot that replaces the log is still being installed. The purge
+/// must wait for the snapshot, or a crash would leave the follower with neither.
 #[tokio::test]
 async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     let (home, leader) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -161,7 +162,7 @@ async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     storage.log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
     let (mut log, last) = (storage.log.clone(), log_id(1, 1000));
     let purging = tokio::spawn(async move { log.purge(last).await });
-    // Awaiting this write lets the purge task run, because both are on the same thread.
+    // This write only gives the spawned purge task a chance to run: the test has one thread, and yields here.
     storage.log.save_vote(&Vote::new(2, 2)).await.unwrap();
     assert_eq!(
         storage.log.get_log_state().await.unwrap().last_log_id,
@@ -190,7 +191,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
     );
 }
 
-/// The write must be retried, because openraft treats a snapshot error as fatal.
+/// A failed snapshot write must be retried rather than reported, because openraft treats a snapshot error as fatal.
 #[tokio::test]
 async fn a_snapshot_that_cannot_be_written_is_tried_again() {
     let home = tempfile::tempdir().unwrap();

@@ -172,8 +172,8 @@ pub(in crate::raft) fn append_reply_to_pb(reply: &AppendEntriesResponse<RaftId>)
     let result = match reply {
         AppendEntriesResponse::Success => Kind::Success(pb::Blank {}),
         AppendEntriesResponse::PartialSuccess(Some(upto)) => Kind::PartialSuccess(log_id_to_pb(upto)),
-        // `PartialSuccess(None)` means that the request had no effect. Report it as a conflict, because in both cases
-        // the leader has to send earlier entries.
+        // `PartialSuccess(None)` means that the follower appended nothing. Report it as a conflict, which makes the
+        // leader send earlier entries, as it must in this case too.
         AppendEntriesResponse::PartialSuccess(None) | AppendEntriesResponse::Conflict => Kind::Conflict(pb::Blank {}),
         AppendEntriesResponse::HigherVote(vote) => Kind::HigherVote(vote_to_pb(vote)),
     };

@@ -16,8 +16,8 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use tokio::time::Instant;
 
-/// The instant from which the clock is measured. A [`PacedInstant`] is the time since `ORIGIN` plus `BEFORE_ORIGIN`, an
-/// offset that keeps subtractions from underflowing.
+/// The instant from which the clock is measured. A [`PacedInstant`] stores the time since `ORIGIN`, plus the constant
+/// `BEFORE_ORIGIN`. The constant lets a duration be subtracted from an early instant without underflow.
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
 
@@ -66,12 +66,12 @@ impl Drop for Pause {
     }
 }
 
-/// Sets this thread's pace: how much real time one unit of openraft's time takes.
+/// Sets the factor by which openraft's clock on this thread runs slower than real time.
 pub(in crate::raft) fn set_pace(pace: f64) {
     CLOCK.set(Clock { pace, ..Clock::current() });
 }
 
-/// Converts a duration on openraft's clock to real time, at the current pace.
+/// Converts a duration on openraft's clock to real time. That clock runs slower than real time by the factor `pace`.
 pub(in crate::raft) fn real(duration: Duration) -> Duration {
     duration.mul_f64(CLOCK.get().pace)
 }

@@ -177,8 +177,8 @@ async fn a_voter_moves_with_its_own_list_changed_alone() {
         move_away(&mut quorum, moved, wiped);
         let version = quorum.nodes[active].health().metadata_version;
         quorum.nodes[moved].until("back", |h| h.metadata_version >= version && h.voters == 3 && h.learners == 0).await;
-        // Stop the third controller, so that a majority needs the moved controller. Restart the active controller with
-        // a voter list that still has the moved controller's old address.
+        // Check that the quorum remembers the new address. Restart the active controller with a voter list that still
+        // has the old address. Stop the third controller too, so that no majority is possible without the moved one.
         quorum.nodes[third].stop();
         quorum.nodes[active].stop();
         let config = ControllerConfig { voters: lists, ..quorum.config(active) };

@@ -48,8 +48,8 @@ async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
     assert!(after.is_none() || after > before, "{after:?} after {before:?}");
 }
 
-/// The restored voter has lost entries that it had acknowledged to the leader. The leader needs this voter for a
-/// majority.
+/// One of two voters is restored from an older copy of its directory, and loses entries that it had acknowledged. The
+/// leader has no majority without this voter, and must still bring it up to date.
 #[tokio::test(flavor = "multi_thread")]
 async fn one_of_two_voters_is_restored_while_the_leader_runs() {
     let mut quorum = Quorum::long_timeout(2).all_started().await;
@@ -82,7 +82,8 @@ async fn two_outdated_voters_elect_the_newest_log() {
     }
 }
 
-/// Electing a leader needs the voters' new addresses, but only a leader can record them in the membership.
+/// All voters restart at new addresses. They must still elect a leader, although the membership has the old addresses
+/// and only a leader can update it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dynamic_quorum_restarts_at_new_addresses() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;

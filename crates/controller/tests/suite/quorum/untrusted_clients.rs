@@ -66,7 +66,7 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
     for index in 0..3 {
         quorum.start(index);
         let node = &quorum.nodes[index];
-        // One untrusted address may use half of the 48 unreserved connections, which is 24.
+        // Of the 64 connection slots, 48 are open to untrusted clients. One address may use half of those, so 24.
         untrusted_clients.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
     }
     let active = quorum.until_whole().await;

@@ -160,7 +160,8 @@ async fn a_voter_tells_the_others_its_new_address() {
     for node in [&first, &second, &third] {
         until_known(node, &third).await;
     }
-    // Without the second voter, nothing can be committed unless the first voter reaches the third.
+    // With the second voter stopped, a majority needs both the first and the third. So the removal commits only if the
+    // first voter has learned the third's new address.
     second.stop();
     assert_eq!(remove(&[&first, &third], &second).await, DONE);
     until_voters(&[&first, &third], 2, 1).await;

@@ -13,8 +13,8 @@ use crate::transcripts::{number, numbers};
 
 #[derive(Default)]
 pub struct Reports {
-    /// The log that each broker reports for every partition. `None` means that all brokers reported identical logs long
-    /// ago.
+    /// Each broker's report about its log. The same report is used for every partition. `None` simulates that all
+    /// brokers reported identical logs long ago.
     pub logs: Option<BTreeMap<BrokerId, ReportedLog>>,
     pub since_last_log: Duration,
     pub generations: BTreeMap<BrokerId, Generations>,

@@ -46,7 +46,8 @@ impl Group {
         self.set_session(ctx, &id, ends);
     }
 
-    /// Sets when a member's session expires. The timer is rescheduled only if it would otherwise fire too late.
+    /// Sets when a member's session expires. If the member's timer is already set to fire at or before `ends`, the
+    /// timer is left as it is.
     pub(super) fn set_session(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, ends: MonotonicTime) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_ends = ends;

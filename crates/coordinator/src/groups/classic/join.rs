@@ -56,8 +56,8 @@ impl Group {
         }
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
-                // Reject a static member that uses a pending member id, because such ids are issued only to dynamic
-                // members.
+                // The member id was issued with MEMBER_ID_REQUIRED, which only dynamic members receive. A static member
+                // (one with a `group.instance.id`) must not use it.
                 return Err(reject(ErrorCode::UnknownMemberId));
             }
             self.forget_pending(ctx, &request.member_id);

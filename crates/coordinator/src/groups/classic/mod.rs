@@ -134,7 +134,7 @@ impl Group {
         self.state == GroupState::Empty && self.members.is_empty() && self.pending.is_empty()
     }
 
-    /// Whether the group has no members or pending member ids, and has never had a generation. No write of a metadata
+    /// Whether the group has no members or pending member ids, and is still at generation 0. No write of a metadata
     /// record can be in flight for such a group.
     pub(crate) fn is_untouched(&self) -> bool {
         self.is_vacant() && self.generation == 0

@@ -75,8 +75,9 @@ impl Group {
             reply.skip_assignment = self.is_leader(member_id);
             reply.members = if reply.skip_assignment { self.joined_members() } else { Vec::new() };
         } else {
-            // These versions cannot tell the leader to skip the assignment. Send the leader's previous member id
-            // instead. A restarted leader then acts as a follower and computes no assignment.
+            // Older JoinGroup versions have no `skip_assignment` field. So name the leader by the member id that it had
+            // before this join. A restarted leader, which has a new member id, then acts as a follower and computes no
+            // assignment.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
         ctx.reply(origin.request, Reply::JoinGroup(reply));

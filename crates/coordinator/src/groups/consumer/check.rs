@@ -72,7 +72,8 @@ pub(in crate::groups) fn check_heartbeat(
 }
 
 /// Checks a heartbeat's `epoch` against the member epoch that the coordinator has (`known`). An older epoch is accepted
-/// if `lost_response` is set. `kind` is the group type for the error message.
+/// if `lost_response` is set, which means that the member seems to have missed the response with its new epoch. `kind`
+/// is the group type for the error message.
 pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool) -> Result<(), Rejection> {
     if epoch == JOIN_GROUP_MEMBER_EPOCH || epoch == known || epoch < known && lost_response {
         return Ok(());
@@ -143,8 +144,9 @@ impl ConsumerGroup {
 }
 
 impl Member {
-    /// Checks a commit that carries an earlier member `epoch`. The member must have owned the partition continuously
-    /// since that epoch, which guarantees that no other member has committed an offset for the partition in between.
+    /// Checks an offset commit whose `epoch` is older than the member's current epoch. The commit is accepted if the
+    /// member has owned the partition ever since `epoch`, because no other member can then have committed an offset for
+    /// it in between.
     pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> Result<(), ErrorCode> {
         let since = self.current.as_ref().and_then(|current| current.held_since(topic, partition));
         if since.is_some_and(|since| epoch >= since) { Ok(()) } else { Err(self.wrong_epoch()) }

@@ -28,9 +28,9 @@ impl Draft<'_> {
         self.write(Change::Epoch(None));
     }
 
-    /// Builds the record of a classic group with this group's members and assignments. The classic group uses a
-    /// protocol that all classic members support, or else the first protocol of `joining`. Returns `None` if neither
-    /// exists.
+    /// Builds the record that converts this consumer group to a classic group with the same members and assignments.
+    /// The classic group needs a protocol (a client-side assignor): one that all classic members support, or else the
+    /// first one in the JoinGroup request `joining`. Returns `None` if neither exists.
     pub fn to_classic_group(
         &self,
         view: DecisionInputs<'_>,
@@ -72,8 +72,8 @@ impl ConsumerGroup {
         let reads_the_same = predecessor.zip(subscription).is_some_and(|((_, member), subscription)| {
             BTreeSet::from_iter(self.topics_of(member)) == BTreeSet::from_iter(&subscription.topics)
         });
-        // `is_settled` ignores static members that have left temporarily, so also compare each member's current
-        // assignment with its target assignment.
+        // Every member must already have its target assignment. `is_settled` does not check that for static members
+        // that have left temporarily, so compare the assignments here too.
         let has_target = |member: &Member| {
             let assigned = member.current.as_ref().map(|current| partitions_of(&current.assigned));
             assigned.as_ref() == member.target.as_deref()
@@ -115,7 +115,8 @@ impl Member {
         Some(&self.subscription.as_ref()?.classic_member_metadata.as_ref()?.supported_protocols)
     }
 
-    /// Returns a classic member's encoded subscription for its first protocol, which the JoinGroup response selects.
+    /// Returns the encoded subscription that a classic member sent with its first protocol. That is the protocol that
+    /// the member's JoinGroup response names.
     pub(super) fn classic_subscription(&self) -> Option<Bytes> {
         self.classic_protocols()?.first().map(|protocol| protocol.metadata.clone())
     }

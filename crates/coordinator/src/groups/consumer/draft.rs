@@ -22,7 +22,7 @@ use crate::groups::state::consumer::{Change, ConsumerGroup, Current, Member};
 use crate::groups::{Assignor, CoordinatorConfig, Record, Subscriber};
 use crate::runtime::Now;
 
-/// The clock, configuration and cluster metadata with which a request or timer of a group is handled.
+/// The inputs for handling a group's request or timer: the current time, the configuration and the cluster metadata.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct DecisionInputs<'a> {
     pub now: Now,
@@ -43,7 +43,7 @@ impl Rejection {
     }
 }
 
-/// A working copy of a consumer group, together with the records that have been applied to it but not yet written.
+/// A working copy of a consumer group. Each change updates the copy and is collected as a record, to be written later.
 #[derive(Debug)]
 pub(in crate::groups) struct Draft<'a> {
     pub id: Str,

@@ -70,8 +70,8 @@ pub(in crate::groups) fn apply_heartbeat(
 }
 
 /// Whether the member seems to have missed a response: it sends an old epoch, or has not reported its new partitions
-/// within `ASSIGNMENT_ACK_TIMEOUT`. The timeout is needed for librdkafka, which drops a response that has not arrived
-/// when the next heartbeat is due. That next heartbeat omits the owned partitions.
+/// within `ASSIGNMENT_ACK_TIMEOUT`. The second check is for librdkafka. It drops a response that arrives after the next
+/// heartbeat is due, and that heartbeat does not list the partitions that the member owns.
 fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
     if beat.request.member_epoch != epoch {
         return true;
@@ -122,7 +122,8 @@ pub(super) fn follow(
     if has_changed || differs && !needs_assignment {
         draft.bump_epoch(hash);
     } else if differs {
-        // Store the new hash without bumping the group epoch, because the epoch has no target assignment yet.
+        // The topics have changed, but the current group epoch is still waiting for its target assignment. That
+        // assignment will cover the change, so store the new hash without bumping the epoch.
         draft.write_epoch(draft.group.epoch(), hash);
     }
     draft.has_checked_topics = draft.records.len() == written;

@@ -21,8 +21,9 @@ pub(in crate::groups) struct AssignmentHints<'a> {
 }
 
 impl AssignmentHints<'_> {
-    /// Returns the time until a member would receive an assignment that is computed now. Returns `None` if the member's
-    /// heartbeat is overdue by `LATE`, or if this coordinator has had no heartbeat from the member yet.
+    /// Returns the time until a member would learn of an assignment that is computed now: zero for `sender`, and
+    /// otherwise the time until its next heartbeat. Returns `None` if that heartbeat is overdue by `LATE`, or if this
+    /// coordinator has had no heartbeat from the member yet.
     pub fn reached_in(self, group_id: &Str, member_id: &Str, now: MonotonicTime) -> Option<Duration> {
         if member_id == self.sender {
             return Some(Duration::ZERO);

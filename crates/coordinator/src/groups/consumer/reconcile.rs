@@ -25,7 +25,8 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
-        // The revocation is complete, so the member's epoch advances, even if the member has more to revoke.
+        // The member has released the partitions that it was told to revoke. Its epoch therefore advances, even if the
+        // target assignment has changed meanwhile and requires it to revoke more.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),
         MemberState::Stable | MemberState::Unreleased | MemberState::Unknown => advance(member, member.epoch, goal),
     }

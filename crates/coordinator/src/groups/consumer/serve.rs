@@ -112,8 +112,9 @@ impl Groups {
         Ok(reply)
     }
 
-    /// Returns when the member was sent an assignment that it has not yet reported as owned, or `None` if there is no
-    /// such assignment. `named` holds the partitions that the heartbeat reports as owned.
+    /// Returns the time since which the member has had an unacknowledged assignment, or `None` if it has none. A member
+    /// acknowledges an assignment by reporting its partitions as owned. `named` holds the partitions that this
+    /// heartbeat reports as owned.
     fn unacknowledged_since(
         &self,
         draft: &Draft<'_>,
@@ -129,8 +130,8 @@ impl Groups {
         if reply.assignment.is_some() {
             return Some(now);
         }
-        // The response has no new assignment, so keep the acknowledgement timeout running from its earlier start. The
-        // reported partitions can differ from the assignment if the member missed the last response.
+        // This response has no new assignment, so an earlier assignment that is still unacknowledged keeps its start
+        // time. The member may report other partitions than it was assigned because it missed the last response.
         match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
             Some(response) => response.unacknowledged_since,
             None => named.map(|_| now),
@@ -142,8 +143,8 @@ impl Groups {
         AssignmentHints { sender, timers: &self.member_timers, has_orphans: self.orphaned.contains(group_id) }
     }
 
-    /// Stops tracking the group as having partitions without an owner (`orphaned`), once a new target assignment has
-    /// reassigned the departed members' partitions.
+    /// Removes the group from `orphaned` if its target assignment is up to date. `orphaned` lists the groups in which
+    /// departed members have left partitions without an owner, and a new target assignment reassigns those partitions.
     pub(super) fn forget_orphans(&mut self, draft: &Draft<'_>) {
         if draft.group.epoch() == draft.group.assignment_epoch() {
             self.orphaned.remove(&draft.id);
@@ -221,7 +222,7 @@ impl Groups {
         self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
-    /// Sets a timer that retries a member's removal, in case the log rejects the removal's records.
+    /// Sets a timer to remove the member again later, in case the records of the current removal cannot be written.
     pub(in crate::groups) fn check_again(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, wait: Wait) {
         self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, REMOVAL_RETRY_BACKOFF);
     }
@@ -276,9 +277,9 @@ impl Groups {
         self.downgrade_to_classic_group(ctx, draft, None);
     }
 
-    /// Downgrades the group to a classic group if its last member on the consumer protocol is a static member that now
-    /// rejoins with the classic protocol. Called before the JoinGroup is handled. Returns whether the group is now
-    /// classic.
+    /// Called before a JoinGroup for a consumer group is handled. The sender may be a static member that is switching
+    /// from the consumer protocol to the classic protocol. If all other members are classic already, the group is
+    /// downgraded to a classic group. Returns whether the group is now classic.
     pub(in crate::groups) fn maybe_downgrade_on_join(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -295,8 +296,8 @@ impl Groups {
     }
 
     /// Converts a consumer group to a classic group, unless the migration policy or the maximum group size forbids it.
-    /// Starts a rebalance only if `joining` is `None`. Otherwise `joining` is a static member's JoinGroup, which the
-    /// caller must handle before any rebalance starts.
+    /// `joining` is the JoinGroup of the static member that causes the downgrade, if any. Without it, a rebalance
+    /// starts here. With it, none starts, because the caller must handle that JoinGroup first.
     fn downgrade_to_classic_group(
         &mut self,
         ctx: &mut EventContext<'_>,

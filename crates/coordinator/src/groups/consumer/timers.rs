@@ -90,7 +90,8 @@ impl MemberTimers {
         pace.interval_ms()
     }
 
-    /// Sets a member's [`LastResponse::unacknowledged_since`]. Call `next_interval_ms` first, which creates the entry.
+    /// Sets the time since which the member has not acknowledged its assignment. Call `next_interval_ms` first, which
+    /// creates the member's [`LastResponse`].
     pub fn set_unacknowledged_since(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
         if let Some(response) = self.last_responses.get_mut(group).and_then(|responses| responses.get_mut(member)) {
             response.unacknowledged_since = since;

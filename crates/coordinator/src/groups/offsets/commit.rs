@@ -73,7 +73,8 @@ fn committed(
         topic_id,
     };
     if retention_time_ms >= 0 {
-        // Drop the leader epoch and the topic id, because the only record version with an expiry time lacks them.
+        // The request sets its own retention time. Only one version of the offset record can store an expiry time, and
+        // that version has no fields for the leader epoch and the topic id, so drop both.
         value.expire_timestamp = now.0.saturating_add(retention_time_ms);
         value.leader_epoch = -1;
         value.topic_id = Uuid::ZERO;

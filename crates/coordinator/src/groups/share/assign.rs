@@ -43,7 +43,7 @@ pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Ve
 
 /// Assigns each member without partitions to one of the partitions with the fewest members.
 fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, assigned: &mut [Partitions]) {
-    // Each topic's partitions, ordered by how many additional members share them.
+    // For each topic, pairs of (members that this function has added to the partition, partition), fewest first.
     let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> = counts
         .iter()
         .map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect()))
@@ -65,8 +65,10 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
 }
 
 /// Adds members to each partition until it has as many as [`members_per_partition`] asks for. A member that joins the
-/// group thus takes load off all partitions, not just one. If candidates are equally loaded, prefers one with spare
-/// capacity, which means that one of its partitions already has enough members.
+/// group thus takes load off all partitions, not just one.
+///
+/// The member with the fewest partitions is added first. In a tie, a member is preferred if one of its partitions
+/// already has enough members, because that member has spare capacity.
 fn even_out(
     readers: &[Reader<'_>],
     counts: &BTreeMap<Uuid, i32>,

@@ -94,7 +94,8 @@ impl Draft<'_> {
             request.member_epoch == JOIN_GROUP_MEMBER_EPOCH || request.subscribed_topic_names.is_some();
         let may_have_missed = is_full_request || request.member_epoch != before.epoch;
         if !may_have_missed && before.epoch == epoch && !self.is_behind() {
-            // There is nothing new to send, because a member's target changes only with the assignment epoch.
+            // The member already has the assignment of the current assignment epoch, and no new epoch is waiting to be
+            // assigned, so there is nothing to send.
             return Ok(None);
         }
         let partitions = self.partitions_of(&member);
@@ -164,13 +165,15 @@ impl Draft<'_> {
         !self.records.is_empty() || !self.is_behind() && self.hash() != self.group.metadata_hash()
     }
 
-    /// Bumps the group epoch after a change, and computes the target assignment when it is due. The group's topics are
-    /// hashed only when an assignment is due, so that the cost of a join does not grow with the group's subscriptions.
+    /// Bumps the group epoch if `has_changed` is set. Computes a new target assignment if one is needed and `interval`
+    /// has passed since the last one. Only then is the metadata hash of the subscribed topics recomputed, so that the
+    /// cost of a join does not grow with the number of those topics.
     fn follow(&mut self, has_changed: bool, interval: Duration) {
         let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
         let hash = if is_due { self.hash() } else { self.group.metadata_hash() };
         if has_changed || hash != self.group.metadata_hash() {
-            // If only the hash has changed, keep the group epoch, because that epoch has no target assignment yet.
+            // If only the topics' hash has changed, the group epoch needs no bump: the current epoch is still waiting
+            // for its target assignment, which is computed below.
             self.write_epoch(self.group.epoch() + i32::from(has_changed), hash);
         }
         self.assign_if_due(interval);
@@ -183,8 +186,9 @@ impl Draft<'_> {
 
     fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
         if !self.group.exists() && self.image.origin.is_some() {
-            // Write a classic group tombstone first, so that Kafka can still load this log. Kafka creates a classic
-            // group for any offset that it replays, and that group would conflict with a share group of the same id.
+            // Write a classic group tombstone first, so that Kafka can still load this log after a rollback. When Kafka
+            // replays a committed offset of an unknown group, it creates a classic group. Without the tombstone, that
+            // group would conflict with the share group of the same id.
             self.records.insert(0, Record::Group { group: self.id.clone(), value: None });
         }
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
@@ -207,8 +211,8 @@ impl Draft<'_> {
         u64::try_from(self.now.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
     }
 
-    /// Computes the group epoch's target assignment if `interval` has passed since the last assignment. The wait
-    /// batches joins, which matters because each assignment can write a record for every member.
+    /// Computes the group epoch's target assignment if `interval` has passed since the last assignment. The wait lets
+    /// one assignment cover many joins, which matters because each assignment can write a record for every member.
     fn assign_if_due(&mut self, interval: Duration) {
         if self.assignment_in(interval) != Some(Duration::ZERO) {
             return;

@@ -88,8 +88,8 @@ impl Groups {
         let members = draft.group.size();
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
-            // Lengthen the heartbeat interval to the configured value only gradually. Another member may leave soon,
-            // and its partitions reach the remaining members only with their next heartbeats.
+            // After a new assignment, return to the configured heartbeat interval only gradually. Another member may
+            // leave soon, and the remaining members learn of its partitions only with their next heartbeats.
             None => calming_interval(members, draft.since_assignment()),
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);

@@ -50,7 +50,8 @@ impl Draft<'_> {
         self.note(existing, StartPosition::FirstOffset, &[]);
     }
 
-    /// Records the topics that a member has just subscribed to.
+    /// Adds the topics that a member has just subscribed to, if they exist, to the group's topic list. Where the group
+    /// starts to read them is decided by `share.auto.offset.reset`.
     pub fn note_subscribed_topics(&mut self, names: &[Str]) {
         let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
@@ -111,7 +112,8 @@ impl ShareGroup {
         topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)))
     }
 
-    /// Lowers the topics' partition counts, so that no initializing partition is assigned.
+    /// Hides from the assignor the partitions whose start offsets are not stored yet. `counts` holds each topic's
+    /// number of assignable partitions, and is lowered to end before the first such partition.
     pub(super) fn withhold_initializing(&self, counts: &mut BTreeMap<Uuid, i32>) {
         for (topic, partition) in self.initializing() {
             counts.entry(topic).and_modify(|count| *count = partition.min(*count));
@@ -138,8 +140,9 @@ impl Groups {
         ctx.call_if_written(Call::InitializeSharePartitions(asked));
     }
 
-    /// Marks partitions as initialized, and bumps the group epoch unless an assignment is already pending. The next
-    /// heartbeat retries the partitions that failed.
+    /// Handles the share coordinator's confirmation that it has stored the start offsets of the partitions in `done`.
+    /// Bumps the group epoch so that they get assigned, unless an assignment is already pending. Partitions that failed
+    /// to initialize are retried at the next heartbeat.
     pub(in crate::groups) fn on_share_partitions_initialized(
         &mut self,
         ctx: &mut EventContext<'_>,

@@ -64,7 +64,7 @@ impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
         self.assignment.map_or(0, |(epoch, _)| epoch)
     }
 
-    /// The wall time of the target assignment; 0 if it is not known.
+    /// When the target assignment was computed, in milliseconds since the Unix epoch, or 0 if that is unknown.
     pub(crate) fn assigned_at_ms(&self) -> i64 {
         self.assignment.map_or(0, |(_, timestamp)| timestamp)
     }

@@ -159,8 +159,8 @@ impl<'a> Assignment<'a> {
                 _ => rest.push(*place),
             }
         }
-        // Active tasks stay with their owners, up to each owner's quota. An owner that is over its quota first loses
-        // the tasks whose state another process also has.
+        // Active tasks stay with their owners, up to each owner's quota. Tasks whose state exists only in the owner's
+        // process are placed first. An owner over its quota thus loses the tasks whose state another process also has.
         let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
             match self.holder(&place, Holding::Task) {
@@ -194,9 +194,9 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Leaves a stateful task with its previous holder if the new owner's state has not caught up. For at most
-    /// `warmups` of these tasks, the new owner gets a warm-up task. The remaining tasks start warming up in later
-    /// assignments.
+    /// Postpones the move of each stateful task whose new owner has not caught up on the task's state. The task stays
+    /// with the member that had it. For at most `warmups` of these tasks, the new owner gets a warm-up task to restore
+    /// the state. The other tasks start warming up in later assignments.
     fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =

@@ -141,8 +141,8 @@ impl StreamsGroup {
         }
     }
 
-    /// Checks a commit from an earlier epoch. The member must have owned the partition's active task since that epoch,
-    /// which guarantees that no other member has committed an offset for the partition in between.
+    /// Checks an offset commit that carries an earlier `epoch` than the member's current one. The member must have
+    /// owned the partition's active task since `epoch`, so that no other member can have committed for it in between.
     pub(in crate::groups) fn check_commit_of(
         &self,
         member: &Member,

@@ -41,8 +41,9 @@ impl<'a> Draft<'a> {
         Draft { id: id.detached(), group, records: Vec::new(), writes_kafkas_numbers: false }
     }
 
-    /// Makes the draft encode member states with Kafka's codes, unless the cluster may have a broker of an earlier
-    /// Raftsman release. Such a broker would misread the codes, and could give an active task to two members.
+    /// Chooses the numbers that represent member states in the draft's records. Earlier Raftsman releases number the
+    /// states differently from Kafka. Kafka's numbers are used only if the cluster cannot have a broker of such a
+    /// release, because that broker would misread them and could give an active task to two members.
     pub(super) fn in_cluster(self, image: &MetadataImage) -> Draft<'a> {
         let writes_kafkas_numbers = image.origin.is_some() || image.feature_level(RAFTSMAN_METADATA_VERSION) >= 1;
         Draft { writes_kafkas_numbers, ..self }
@@ -119,8 +120,8 @@ impl<'a> Draft<'a> {
             target: member.target.as_deref(),
             states: progress_of(id).map(|progress| progress.reached.as_slice()).unwrap_or_default(),
             caught_up: progress_of(id).map(|progress| progress.caught_up(acceptable_lag)).unwrap_or_default(),
-            // A new coordinator has no lag reports yet, so also count a member that has warm-up tasks. Only members
-            // that report their lag are given such tasks.
+            // After a failover, the new coordinator has not received any lag reports yet. A member with warm-up tasks
+            // is still known to report its lag, because only such members are given warm-up tasks.
             reports_lag: progress_of(id).is_some_and(|progress| progress.ends.is_some())
                 || member.warmups().next().is_some(),
             tags: member.metadata.as_deref().map(|metadata| metadata.client_tags.as_slice()).unwrap_or_default(),

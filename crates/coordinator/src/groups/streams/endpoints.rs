@@ -59,9 +59,9 @@ fn topics(
     topics
 }
 
-/// Returns the endpoint information epoch, or 0 if there are no endpoints. A member whose heartbeat has a different
-/// epoch is sent the result of [`find`] again. The epoch is a hash of the endpoints, tasks and topics rather than a
-/// counter, so that a new coordinator computes the same value.
+/// Returns the endpoint information epoch, or 0 if no member has an endpoint. If a member's heartbeat has a different
+/// epoch, the response includes the current endpoints (see [`find`]). The epoch is a hash of the endpoints, tasks and
+/// topics rather than a counter, so that a new coordinator computes the same value.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

@@ -103,8 +103,8 @@ pub(super) fn apply_heartbeat(
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    // Resend the tasks if the member missed a response, which shows in a wrong epoch or in wrong reported tasks. While
-    // a new assignment is delayed, wrong tasks cause a resend only if the member has tasks to revoke.
+    // A member that reports a wrong epoch or wrong tasks has missed a response, so resend its tasks. Exception: while
+    // the next assignment is delayed, wrong tasks cause a resend only if the member has tasks to revoke.
     let has_others = || owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
     let is_urgent = !is_delayed || !current.revoking.is_empty();
     let has_new_tasks = !Arc::ptr_eq(&before, &current) && before.assigned != current.assigned;
@@ -210,8 +210,8 @@ pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, top
     }
 }
 
-/// The time until the next assignment may be computed. Changes are batched, because members usually start and stop
-/// together.
+/// The time until the next assignment may be computed. The delay lets one assignment cover several membership changes,
+/// because members usually start and stop together.
 fn next_assignment_in(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Duration {
     if draft.group.totals().owners == 0 {
         return Duration::ZERO;
@@ -225,9 +225,9 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
     u64::try_from(now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// Returns the group's preferred heartbeat interval. The interval is short while the group rebalances or waits for
-/// internal topics. Afterwards it grows only gradually, so that the tasks of a member that leaves are reassigned soon.
-/// Missing source topics do not shorten the interval: clients give up on those topics after two intervals.
+/// Returns the group's preferred heartbeat interval. It is short while the group rebalances or waits for internal
+/// topics. It then grows only gradually, so that if a member leaves soon, the others get its tasks quickly. Missing
+/// source topics do not shorten it, because clients wait only two intervals for those topics before they give up.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
@@ -305,7 +305,7 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
     Ok(())
 }
 
-/// Resets the member epoch to 0. The member keeps its tasks.
+/// Resets a rejoining static member's epoch to 0. The member keeps its tasks.
 fn reset_member_epoch(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });

@@ -22,13 +22,14 @@ pub(in crate::groups) struct Progress {
     pub reached: Vec<TaskOffset>,
     /// The changelog end offsets. `None` if the member does not report them, as with Kafka Streams before 4.4.
     pub ends: Option<Vec<TaskOffset>>,
-    /// The offset of each warm-up task, and since when it has been at that offset.
+    /// For each warm-up task, its last reported changelog offset and the time at which that offset last changed.
     warming: BTreeMap<Task, (Option<i64>, MonotonicTime)>,
     heard_at: MonotonicTime,
 }
 
 impl Progress {
-    /// Applies the task offsets of a heartbeat. `member` is the sender, if already in the group.
+    /// Stores the task offsets that a heartbeat reports. `member` is the heartbeat's sender, or `None` if the sender is
+    /// not in the group yet.
     pub fn update(&mut self, request: &StreamsGroupHeartbeatRequest, member: Option<&Member>, now: MonotonicTime) {
         let detached = |offset: &TaskOffset| TaskOffset { subtopology_id: offset.subtopology_id.detached(), ..*offset };
         if let Some(reached) = &request.task_offsets {
@@ -48,8 +49,8 @@ impl Progress {
         self.heard_at = now;
     }
 
-    /// The tasks that the member could take over without reading more than `acceptable_lag`
-    /// records.
+    /// Returns the tasks that this member could take over quickly: those at most `acceptable_lag` changelog records
+    /// behind, and warm-up tasks with an unknown end offset that have not advanced for `STANDSTILL`.
     pub fn caught_up(&self, acceptable_lag: i64) -> Vec<(&Str, i32)> {
         let reached: HashMap<_, _> = known(&self.reached).collect();
         let ends = known(self.ends.as_deref().unwrap_or_default()).collect_map();

@@ -51,7 +51,8 @@ fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     with(member, goal.epoch, state, assigned, Held::new())
 }
 
-/// Returns `task` in each role that it can have next without being revoked first, including its current role.
+/// Returns `task` in each role that its owner can switch to without revoking it, including its current role. A standby
+/// or warm-up task can take any role, but an active task can only stay active.
 fn continuations(task: &Task) -> impl Iterator<Item = Task> {
     let roles: &[Role] = match task.role {
         Role::Active => &[Role::Active],
@@ -65,7 +66,8 @@ fn with(member: &Current, epoch: i32, state: MemberState, assigned: Held, revoki
     Current { epoch, previous_epoch, state, assigned, revoking, has_kafkas_number: member.has_kafkas_number }
 }
 
-/// Whether the member still owns any task in `held`. A member that omits its tasks is assumed to own all of them.
+/// Whether any task in `held` is among the tasks that the member reports as `owned`. If its heartbeat omits that list
+/// (`None`), the member is assumed to own all of `held`.
 fn owns_any(owned: Option<&Tasks>, held: &Held) -> bool {
     held.keys().any(|task| owned.is_none_or(|owned| owned.contains(task)))
 }

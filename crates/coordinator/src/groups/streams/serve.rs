@@ -33,8 +33,8 @@ pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<St
     }
 }
 
-/// Returns the missing internal topics that the member is not authorized to create. If there are any, the caller
-/// creates no topics at all, as in Kafka.
+/// Returns those of the missing internal topics that the member is not authorized to create. As in Kafka, a single such
+/// topic prevents the creation of all missing topics.
 fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [CreatableTopic]) -> Vec<&'a Str> {
     let may_create = |name: &Str| {
         let any = (Operation::Create, Resource::Cluster);

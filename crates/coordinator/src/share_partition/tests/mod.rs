@@ -154,8 +154,8 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
         sizes.push(acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum::<i64>());
         partition.release(at(1), &"a".into(), &limits);
     }
-    // The fourth attempt delivers only half of the 8 records, and the fifth and last attempt delivers them one at a
-    // time.
+    // The first three attempts deliver all 8 records. Then each half is tried separately: the fourth attempt delivers
+    // its 4 records together, and the fifth and last attempt delivers them one at a time.
     assert_eq!(sizes, [8, 8, 8, 4, 1, 1, 1, 1, 4, 1, 1, 1, 1]);
     assert_eq!(partition.start(), 18);
 }

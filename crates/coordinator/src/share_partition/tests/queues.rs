@@ -25,7 +25,7 @@ struct Queue {
 }
 
 impl Queue {
-    /// `records` has the timestamp and key of each record.
+    /// Creates a queue over a log whose records have the given timestamps and keys.
     fn new(limits: Limits, rules: DeliveryRules, records: impl IntoIterator<Item = (i64, Option<u64>)>) -> Queue {
         let log =
             (0..).zip(records).map(|(first, (timestamp, key))| InspectedRecords { first, last: first, timestamp, key });

@@ -110,8 +110,8 @@ fn a_value_takes_the_lowest_version_that_holds_it() {
     assert_eq!(version(Transaction { next_producer_id: Some(ProducerId(6)), ..open() }), 1);
 }
 
-/// Kafka before 4.4 does not store the epoch that a client had before its transaction ended, so decoding must derive
-/// it.
+/// Ending a transaction bumps the producer's epoch (KIP-890), so a retried EndTxn carries the previous epoch. Kafka
+/// before 4.4 does not store that epoch, so it must be derived when a record written by Kafka is decoded.
 #[test]
 fn a_client_of_kafkas_coordinator_can_repeat_its_request() {
     let value = |producer_epoch, previous_producer_id, transaction_status| TransactionLogValue {

@@ -35,9 +35,10 @@ impl Scripted for Transactions {
         Some((5, request(line)?))
     }
 
-    /// Runs a command that is not a request. `id 7` or `id NETWORK_EXCEPTION` completes the oldest call for a producer
-    /// id. `marked` completes the oldest call for markers, optionally with `failed=a-0:NOT_LEADER_OR_FOLLOWER`.
-    /// `stored t producer=7.32766` puts a record into the log and reloads the shard.
+    /// Runs a transcript command that is not a request. `id 7` or `id NETWORK_EXCEPTION` answers the coordinator's
+    /// oldest pending call to allocate a producer id. `marked` answers its oldest call to write markers, optionally
+    /// with `failed=a-0:NOT_LEADER_OR_FOLLOWER`. `stored t producer=7.32766` puts a record into the log and reloads the
+    /// shard.
     fn run(bench: &mut BenchOf<Transactions>, line: &Line) -> Vec<SeenOf<Transactions>> {
         if line.verb == "stored" {
             let producer = parse_producer(&line.text("producer").expect("a producer"));

@@ -82,7 +82,8 @@ impl Machine for Errands {
             Input::Timer(name, SendAgain) => ctx.call(name),
             Input::CallResult((name, result)) => match ctx.state.get(&name) {
                 Some(Progress::Sent) => self.finish(ctx, &name, Some(result)),
-                // A transaction has already set the result.
+                // A transaction set the errand's result while the call was in flight. Keep that result, and ignore the
+                // call's.
                 Some(Progress::Done(earlier)) => {
                     ctx.depend_on([name.clone()]);
                     self.reply_to_all(ctx, &name, Some(*earlier));

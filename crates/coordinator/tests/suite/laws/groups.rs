@@ -119,8 +119,8 @@ pub struct Leaders {
     written: State,
 }
 
-/// A group id and the number of times that the group was deleted. A group's generation ids restart after a deletion.
-/// They also restart if a coordinator loads the log and finds no record of the group.
+/// Identifies one incarnation of a group: its id, and how many times it was deleted before. Generation ids restart when
+/// a group is deleted, and also when a coordinator loads the log and finds no record of the group.
 type Life = (String, usize);
 
 impl Witness<Groups> for Leaders {

@@ -11,10 +11,12 @@ use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
 /// The cases in which our response deliberately differs from Kafka's, as (case, request, our response).
 const DIFFERENCES: [(&str, &str, &str); 5] = [
-    // Kafka aborts the open transaction here, although no client was ever given the sender's epoch.
+    // InitProducerId arrives with a producer epoch that is one above the stored epoch, so no client was ever given it.
+    // Kafka aborts the open transaction anyway.
     ("old Ongoing next", "init", "PRODUCER_FENCED"),
     ("new Ongoing next", "init", "PRODUCER_FENCED"),
-    // The transaction may have timed out. Clients recover from PRODUCER_FENCED, but not from INVALID_TXN_STATE.
+    // The client commits a transaction that was aborted, possibly by a timeout. Clients can recover from
+    // PRODUCER_FENCED, but not from INVALID_TXN_STATE.
     ("old TimedOut client", "commit-v5", "PRODUCER_FENCED"),
     ("new TimedOut client", "commit-v5", "PRODUCER_FENCED"),
     ("new CompleteAbort client", "commit-v5", "PRODUCER_FENCED"),

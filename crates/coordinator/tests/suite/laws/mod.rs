@@ -25,15 +25,17 @@ use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, Uuid};
 
-/// What the property test needs to know about a machine.
+/// A coordinator state machine, with the inputs and checks that the property test needs to run it.
 trait TestedMachine: Machine {
-    /// Checks the laws that only this machine has.
+    /// Observes a test run, and checks the invariants that are specific to this state machine.
     type Witness: Witness<Self>;
 
     fn config() -> Self::Config;
-    /// Generates requests with their API versions. The requests share a few names, so that they affect each other.
+    /// Generates requests with their API versions. Names are drawn from a small set, so that requests affect each
+    /// other.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
-    /// Another broker's response to a call. With `fails`, the call fails at least in part.
+    /// Simulates the response to a call that the state machine sends to another broker. If `fails` is true, the
+    /// response reports that all or part of the call failed.
     fn respond(call: Self::Call, fails: bool) -> Self::CallResult;
     /// The metadata image that the machine receives before the first step.
     fn image() -> MetadataImage {
@@ -87,12 +89,12 @@ fn producer() -> impl Strategy<Value = TransactionalProducer> {
     (1..4_i64).prop_map(|id| TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(0) })
 }
 
-/// A machine under test, with its pending requests.
+/// One run of the property test: a coordinator state machine and its pending requests.
 struct Trial<M: TestedMachine> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,
     witness: M::Witness,
-    /// The state that another broker would replay from the log, and the number of log entries replayed so far.
+    /// The state that a new leader would rebuild by replaying the log, and the number of log entries replayed so far.
     replayed: (Stored<M>, usize),
 }
 

@@ -49,7 +49,8 @@ impl TestedMachine for Transactions {
 
     fn settle(bench: &mut BenchOf<Transactions>) -> Vec<SeenOf<Transactions>> {
         let mut seen = Vec::new();
-        // Waits for the longest transaction timeout, and then for retries.
+        // Advance the clock past the longest transaction timeout, so that open transactions are aborted. The two short
+        // steps let the coordinator retry its calls.
         for ms in [60_000, 2_000, 2_000] {
             while let Some(call) = bench.calls.pop() {
                 seen.extend(bench.respond_to_call(Transactions::respond(call, false)));
@@ -78,18 +79,19 @@ fn line() -> impl Strategy<Value = String> {
     })
 }
 
-/// Checks the invariants of transactions.
+/// Observes the transaction coordinator's requests, responses and records during a test, and checks their invariants.
 #[derive(Default)]
 pub struct Rules {
     stored: HashMap<Str, Arc<Transaction>>,
-    /// Maps each producer id and epoch that was handed out to the producer id and epoch of the client that asked for
-    /// it.
+    /// Records who received each producer id and epoch. The receiver is identified by the producer id and epoch in its
+    /// request, or `None` if it had none.
     given: HashMap<(Life, ProducerId, i16), Option<TransactionalProducer>>,
     asked: HashMap<RequestId, (Life, Option<TransactionalProducer>)>,
     deaths: HashMap<Str, usize>,
 }
 
-/// A transactional id and the number of times that it has expired.
+/// One lifetime of a transactional id: the id, and how often it has expired before. An expired id may start over with
+/// the same producer id and epoch, so lifetimes are checked separately.
 type Life = (Str, usize);
 
 impl Witness<Transactions> for Rules {
@@ -127,19 +129,20 @@ impl Rules {
     fn check_owner(&mut self, request: RequestId, given: TransactionalProducer) {
         let (life, sender) = self.asked[&request].clone();
         if sender == Some(given) {
-            // Before KIP-890, a client keeps its epoch when a transaction ends.
+            // The client got its own id and epoch back. Before KIP-890, ending a transaction does not bump the epoch.
             return;
         }
         let owner = self.given.entry((life.clone(), given.id, given.epoch.0)).or_insert(sender);
         assert!(*owner == sender, "{given:?} of {life:?} went to {owner:?} and to {sender:?}");
         if sender.is_none() {
-            // Use a placeholder owner, so that the check fails if another client without a producer id gets the same id
-            // and epoch.
+            // The client had no producer id, so it cannot be told apart from other new clients. Store a placeholder
+            // that matches no sender, so that the check fails if this id and epoch are handed out again.
             *owner = Some(producer(-1, -1));
         }
     }
 
-    /// Checks that a transaction's status only advances, and that no epoch is reused.
+    /// Checks that a record makes a legal change of the transaction's status, and that a producer id's epoch never
+    /// decreases. A tombstone must not delete an open transaction.
     fn check_change(&mut self, record: &Record) {
         let Some(next) = &record.value else {
             *self.deaths.entry(record.id.clone()).or_default() += 1;

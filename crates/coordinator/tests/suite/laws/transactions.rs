@@ -52,7 +52,7 @@ fn records_of_a_transaction_count_from_its_commit_on() {
         let mut bench = bench();
         set(&mut bench, 1, FIRST);
         assert_eq!(result(&bench), None);
-        // The next leader loads the transaction's records as pending.
+        // After a reload, as on a new leader, the open transaction's records must still have no effect.
         bench.reload();
         assert_eq!(result(&bench), None);
         bench.end_transaction(FIRST.id, end);

@@ -113,8 +113,8 @@ impl PageCache for LinuxPageCache {
         read(".").or_else(|| read(".."))?.trim().parse::<u64>().ok()?.checked_mul(1024)
     }
 
-    /// Uses `mincore` on a temporary mapping. `cachestat` would need no mapping, but it also counts pages that are
-    /// still being read from disk.
+    /// Checks whether `range` is in the page cache, by calling `mincore` on a temporary mapping. `cachestat` would need
+    /// no mapping, but it also counts pages that are still being read from disk.
     fn is_resident(&self, file: &File, range: Range<u64>) -> io::Result<bool> {
         let start = range.start - range.start % self.page_bytes();
         let length = (range.end - start) as usize;

@@ -15,9 +15,9 @@ use crate::fs::real::RealFile;
 const MIN_WATCHED_BYTES: usize = 8 << 10;
 /// The largest page or file system block. A disk read starts at most this far before the requested position.
 const MAX_BLOCK_BYTES: u64 = 64 << 10;
-/// The number of windows that the kernel's readahead can reach beyond a read. A window is the device's readahead size
-/// or the read's length, whichever is larger. Linux skips up to one cached window, loads one window, and may round up
-/// to a folio.
+/// How far the kernel's readahead can reach beyond a read, in windows. A window is the device's readahead size or the
+/// read's length, whichever is larger. The three windows are: one that Linux skips if it is already cached, one that it
+/// loads, and one for rounding up to a whole folio (a group of pages).
 const MAX_READAHEAD_WINDOWS: u64 = 3;
 
 /// A segment file that tracks which batches in the page cache are verified, meaning that this process has written them
@@ -28,9 +28,9 @@ pub struct ZeroCopyFile {
     shared: Arc<ZeroCopy>,
     /// The file's inotify watch and verified batches, created on first use. Holds `None` if the file cannot be watched.
     watch: OnceLock<Option<Watch>>,
-    /// Reads and writes take this lock in shared mode. `pin` takes it exclusively, and gives up instead of waiting.
-    /// `pin` must not overlap with a read, which might load unverified pages, or with a write, which might hang while
-    /// holding an inode lock that `pin` needs.
+    /// Keeps `pin` from running at the same time as a read or a write. A read might load unverified pages, and a write
+    /// might hang while holding an inode lock that `pin` needs. Reads and writes take this lock in shared mode. `pin`
+    /// takes it exclusively, and gives up instead of waiting.
     access: RwLock<()>,
 }
 
@@ -82,8 +82,8 @@ impl ZeroCopyFile {
             self.detect_disk_reads(range.start, length, || watch.tracker.pin(&self.inner.file, range.start..end));
         let parts =
             pinned.inspect_err(|error| tracing::debug!("copying batches that cannot be pinned: {error}")).ok()??;
-        // Check that the range is still verified. A page may have been evicted and reloaded from disk just before it
-        // was pinned.
+        // Check again that the range is verified. Between the first check and the pinning, a page may have been evicted
+        // and reloaded from disk, and reloaded bytes have not had their CRC checked.
         watch.tracker.refresh();
         (verified_end()?.0 >= end).then_some(PinnedBatches { parts, next_offset })
     }
@@ -153,8 +153,8 @@ impl File for ZeroCopyFile {
         self.access_at(offset, 0, || self.inner.write_all_at(bytes, offset))
     }
 
-    /// Writes `pieces`, and marks their batches as verified if the write stays in the page cache. This is safe because
-    /// only a leader's appends stay cached, and the leader has validated those batches.
+    /// Writes `pieces`. If this file keeps its writes in the page cache, also marks the batches as verified. They need
+    /// no further check: only a leader keeps its writes cached, and a leader validates batches before it appends them.
     fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
         self.access_at(offset, 0, || self.inner.write_pieces_at(pieces, offset))?;
         if self.inner.caches_writes.load(Ordering::Relaxed) {

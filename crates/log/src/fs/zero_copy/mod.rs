@@ -30,7 +30,7 @@ use self::spans::VerifiedSpans;
 use super::platform::{FileEvent, PageCache, Platform};
 use crate::tail_cache::CacheBudget;
 
-/// Below this size, a copy is cheaper than a pipe.
+/// The smallest zero-copy read. Copying fewer bytes is cheaper than pinning their pages in a pipe.
 pub(crate) const MIN_PINNED_BYTES: usize = 96 << 10;
 /// The largest pipe that an unprivileged process gets by default.
 const MAX_PIPE_BYTES: u64 = 1 << 20;
@@ -125,7 +125,8 @@ impl Tracker {
         Ok(Watch { tracker: Arc::clone(self), id, readahead_bytes, state: Arc::clone(entry.insert(Arc::default())) })
     }
 
-    /// Forgets the batches that were verified about `MAX_AGE_SECONDS` ago, and all verified batches of files that were
+    /// Marks batches as unverified if the kernel may have reread their pages from disk without this process noticing.
+    /// That applies to batches that were verified about `MAX_AGE_SECONDS` ago, and to all batches of a file that was
     /// opened or closed through another handle.
     fn refresh(&self) {
         let mut watched = lock(&self.watched);
@@ -155,7 +156,8 @@ impl Tracker {
         let mut charged = Vec::new();
         let mut start = range.start;
         while start < range.end {
-            // A pipe's capacity is a number of pages, rounded up to a power of two.
+            // Charge the budget for the capacity of the pipe that will hold this part. A pipe holds whole pages, and
+            // the kernel rounds its capacity up to a power of two.
             let page_start = start - start % self.cache.page_bytes();
             let end = range.end.min(page_start + MAX_PIPE_BYTES);
             let bytes = ((end - page_start) as usize).next_power_of_two().max(MIN_PIPE_BYTES);

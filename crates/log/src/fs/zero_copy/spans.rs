@@ -7,8 +7,8 @@ use raftsman_types::Offset;
 /// If a fetch ends in the middle of a span, the batches from that span are copied instead.
 const MAX_SPAN_BYTES: u32 = 128 << 10;
 
-/// The batches of a segment file that this process has written or verified, ordered by position. The spans also tell a
-/// read where batches end, so that it need not read their headers.
+/// The byte ranges (spans) of a segment file whose batches this process has written or verified, ordered by position.
+/// Spans end at batch boundaries, so a read can find such a boundary without reading batch headers.
 #[derive(Debug, Default)]
 pub(super) struct VerifiedSpans(Vec<Span>);
 
@@ -59,8 +59,9 @@ impl VerifiedSpans {
         }
     }
 
-    /// Follows adjacent spans from `range.start` on, and returns the file position and the next offset at the end of
-    /// the last one. Stops before a span that extends beyond `range` or the offset `upto`.
+    /// Finds how far the batches from the file position `range.start` on are verified without a gap. Returns the file
+    /// position and the next offset at that point. Stops before a span that extends beyond `range` or the offset
+    /// `upto`.
     pub(super) fn end_within(&self, range: Range<u64>, upto: Offset) -> Option<(u64, Offset)> {
         let mut found = None;
         let mut position = range.start;

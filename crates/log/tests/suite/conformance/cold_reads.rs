@@ -148,8 +148,8 @@ fn read_outside_the_page_cache(fs: RealFs) {
         let file = StdFile::open(path.join(entry.name)).expect("opened");
         rustix::fs::fadvise(&file, 0, None, Advice::DontNeed).expect("a hint is always taken");
     }
-    // Some file systems ignore `Advice::DontNeed` or do not support non-blocking reads, so the number of loads varies.
-    // Any data that the read returns must equal `expected`.
+    // How often the read has to load data from disk depends on the file system: some ignore `Advice::DontNeed` or lack
+    // non-blocking reads. So require only that any returned data equals `expected`.
     let (loads, data) = read(&log, 150_000);
     match data {
         Some(data) => assert_eq!(data, expected),

@@ -190,7 +190,8 @@ fn tombstones_and_obsolete_markers_are_removed_after_delete_retention_ms() {
         compact(log, WallTime(NOW.0 + ms));
     };
     later(&mut rig.log, DAY_MS - 1);
-    // The newest tombstones were in the active segment, so this is the first pass that covers them.
+    // The newest tombstones were still in the active segment during the first pass. Their `delete.retention.ms`
+    // therefore starts only with the second pass, which keeps them.
     assert!(has_tombstone(&rig.log));
     later(&mut rig.log, 3 * DAY_MS);
     assert!(!has_tombstone(&rig.log));
@@ -208,7 +209,7 @@ fn compaction_skips_recent_uncommitted_and_uncheckpointed_records() {
     assert_eq!(due(&rig.log, first_segments_end), Some(first_segments_end));
     assert_eq!(due(&rig.log, first_segments_end - 1), None);
     assert!(whole < end);
-    // Records above the recovery point are not compacted either.
+    // Records above the recovery point are not compacted either. The truncation lowers the recovery point.
     rig.log.truncate_to(first_segments_end + 1).expect("cut");
     rig.append_keyed_rounds(4);
     assert_eq!(due(&rig.log, rig.log.log_end_offset()), Some(first_segments_end));

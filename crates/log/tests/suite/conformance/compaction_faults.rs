@@ -39,8 +39,8 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
                 2 => rig.fs.crash_with(|_| Survival::All),
                 _ => rig.fs.crash_with(|_| Survival::Zeros),
             }
-            // The recovery is interrupted as well, and a second recovery has to handle the files that both
-            // interruptions left.
+            // Interrupt the recovery too, at a later step each time. Each attempt must handle the files left by the
+            // interrupted compaction and by the earlier attempts.
             for again in 0..40 {
                 rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip: again, fault: Fault::PowerCut });
                 if rig.try_open(false, end).is_ok() {
@@ -55,8 +55,8 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
             for suffix in [".cleaned", ".swap", ".deleted"] {
                 assert_eq!(rig.file_names(suffix), Vec::<String>::new());
             }
-            // Checkpoint again, because compaction stops at the recovery point. The power cut may have restored the
-            // `recovery-point-cap` file, which lowers that point.
+            // Compaction covers only the log below the recovery point. The power cut may have undone the removal of the
+            // `recovery-point-cap` file, which lowers that point. So checkpoint again before compacting.
             flush_and_checkpoint(&mut rig.log);
             compact(&mut rig.log, NOW);
             assert_eq!(table(&rig.log), wanted);

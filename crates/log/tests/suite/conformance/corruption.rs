@@ -32,8 +32,9 @@ fn batch_bytes(rig: &Rig) -> u64 {
     rig.all()[0].size_in_bytes() as u64
 }
 
-/// A batch's base offset is not covered by its CRC. If corruption raises a base offset, the next batch seems invalid
-/// and the log seems to end above the recovery point. Recovery must not truncate the following batches as a torn tail.
+/// A batch's base offset is not covered by its CRC. If corruption raises a base offset, the next batch seems out of
+/// order. The raised offset also makes that point seem to be above the recovery point, where torn writes are expected.
+/// Recovery must still not truncate the following batches, which were flushed.
 #[test]
 fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     let mut rig = filled();
@@ -50,7 +51,7 @@ fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     assert!(matches!(error, ReadError::Corrupt { .. }), "{error}");
 }
 
-/// Above the recovery point, the corrupt batch itself must be truncated, not the one after it.
+/// If a batch above the recovery point is corrupt, recovery must truncate the log at that batch, not at the next one.
 #[test]
 fn truncation_starts_at_the_invalid_batch() {
     let mut rig = Rig::new(raftsman_log::LogConfig::default());
@@ -130,7 +131,7 @@ fn a_missing_first_segment_is_reported() {
         remove(&rig, FIRST);
         let error = rig.try_open(clean, 60).expect_err("it is gone");
         assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset: 0, .. }), "{error}");
-        // If retention removed the segment, it is not missing.
+        // If the log start offset was advanced past the first segment, the log opens without that segment.
         rig = filled();
         rig.log.advance_log_start_offset(20, NOW).expect("advanced");
         rig.fs.kill();
@@ -282,9 +283,9 @@ fn two_epochs(flushed: usize) -> Rig {
     rig
 }
 
-/// Corruption changes the leader epoch of a batch at an epoch boundary to the epoch on the other side. Neither the CRC
-/// nor the surrounding batches reveal this. `leader-epoch-checkpoint` does, because that file is written before any
-/// batch of an epoch.
+/// Corrupts the leader epoch of the last batch before, or the first batch after, an epoch change, so that the batch
+/// seems to belong to the other epoch. The CRC does not cover that field, and the epochs are still in order. Only
+/// `leader-epoch-checkpoint` reveals the corruption, because it is written before any batch of an epoch.
 #[test]
 fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
     for (at, mask) in [(3, 1), (4, 1)] {
@@ -300,7 +301,7 @@ fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
         );
         assert!(error.to_string().contains("leader-epoch-checkpoint"), "{error}");
 
-        // If the batch was not flushed, it is kept with everything after it, and reading it reports the corruption.
+        // If the corrupt batch was not flushed, recovery keeps it and all later batches. Only reading that batch fails.
         let mut rig = two_epochs(0);
         flip(&rig, FIRST, position, mask);
         rig.fs.kill();

@@ -57,7 +57,7 @@ fn script(rig: &mut Rig, ledger: &mut Ledger) -> Result<(), String> {
         rig.log.release_files();
     }
     let start = rig.log.log_end_offset() / 2;
-    // Batches completely below the new start may be gone from here on.
+    // Stop expecting the batches below the new log start offset to survive, because the next call may delete them.
     ledger.durable.retain(|(base, _)| *base >= start);
     rig.log.advance_log_start_offset(start, NOW).map_err(text)?;
     rig.log.close(NOW).map_err(text)?;
@@ -87,7 +87,7 @@ fn verify(rig: &mut Rig, ledger: &Ledger, what: &str) {
         let there = found.iter().find(|batch| batch.base_offset() == *base);
         assert_eq!(there.map(|batch| batch.bytes()), Some(bytes), "{what}: flushed batch {base} is gone");
     }
-    // The log accepts and keeps another batch.
+    // Check that the recovered log accepts another batch and keeps it.
     let epoch = rig.log.latest_epoch().map_or(0, |epoch| epoch.0);
     rig.append(batch(1, 999), epoch);
     let count = rig.all().len();
@@ -142,7 +142,7 @@ fn a_torn_write_never_remains_before_a_later_append() {
         rig.fs.inject(FaultPlan { target: FaultTarget::Write, skip: 0, fault: Fault::TornWrite(kept) });
         let error = rig.log.append_as_leader(batch(2, 5), LeaderEpoch(0), NOW).expect_err("torn");
         assert_eq!(error.error_code(), raftsman_types::ErrorCode::KafkaStorageError);
-        // The log stays offline. Opened again, it has its old end and accepts appends.
+        // The log stays offline. After it is reopened, it has its previous end offset and accepts appends.
         assert!(rig.log.append_as_leader(batch(2, 6), LeaderEpoch(0), NOW).is_err());
         rig.fs.kill();
         rig.open_again(false, 0);

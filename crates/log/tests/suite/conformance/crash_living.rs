@@ -14,7 +14,7 @@ use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicPartition, WallTime}
 use super::compaction::{compacted, keyed, limits, newest_of_each_key, pass};
 use super::rig::{NOW, Rig};
 
-/// What the log has acknowledged.
+/// What the log has acknowledged to the test. The log's contents are checked against this after a crash.
 #[derive(Debug, Default)]
 struct Promised {
     /// The offset of the newest record appended for each key.

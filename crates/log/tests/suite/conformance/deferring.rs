@@ -36,8 +36,8 @@ fn deferred_appends_are_readable_and_written_by_the_flush() {
     assert_eq!(rig.all(), all);
 }
 
-/// An append that is acknowledged without a flush must survive a kill, so all earlier deferred appends are written with
-/// it.
+/// An append that is acknowledged without a flush must survive a process kill, so it is written to the file
+/// immediately. Earlier appends that are still buffered in memory must be written with it.
 #[test]
 fn an_immediate_write_includes_deferred_appends() {
     let mut rig = deferring();

@@ -79,7 +79,7 @@ fn a_corrupt_checkpoint_never_yields_a_wrong_offset() {
         flipped[bit / 8] ^= 1 << (bit % 8);
         for content in [&flipped[..], &bytes[..bit / 8]] {
             put(&fs, path, content);
-            // A corrupt checksum line may parse as an entry of the topic `__checksum`.
+            // A flipped bit can make the file's checksum line parse as an entry of a topic `__checksum`. Ignore it.
             let mut read = dir.read_log_start_offsets().expect("read");
             read.retain(|at, _| &*at.topic != "__checksum");
             assert!(read.is_empty() || read == offsets, "bit {bit}: {read:?}");
@@ -146,7 +146,7 @@ fn a_corrupt_meta_properties_is_an_error() {
         "cluster.id=a\nnode.id=1\n",
         "version=2\ncluster.id=a\nnode.id=1\n",
         "version=1\nnode.id=1\n",
-        // As in Kafka, each version has its own name for the node's id.
+        // Both are invalid, as in Kafka: version 0 names the node's id `broker.id`, and version 1 names it `node.id`.
         "version=0\nnode.id=1\n",
         "version=1\ncluster.id=a\nbroker.id=1\n",
         "version=1\ncluster.id=a\nnode.id=-1\n",
@@ -158,7 +158,7 @@ fn a_corrupt_meta_properties_is_an_error() {
     .map(|text| text.as_bytes().to_vec())
     .into();
     broken.extend([vec![0; 90], vec![0xff; 10], Vec::new()]);
-    // Add every prefix of a valid file that ends before the value of `node.id`.
+    // Also test a valid file that is truncated at each position before the value of `node.id`.
     broken.extend((0..whole.find("3\n").expect("there")).map(|length| whole.as_bytes()[..length].to_vec()));
     for bytes in broken {
         put(&fs, "/data/meta.properties", &bytes);
@@ -281,7 +281,7 @@ fn a_recreated_topic_is_not_confused_with_the_old_one() {
     );
     let (log, _) = Log::open(Arc::new(fs.clone()), path, TopicId::ZERO, config, true, 0, NOW).expect("adopted");
     assert_eq!(log.topic_id(), TOPIC_ID);
-    // The recovery point of the old topic must have no effect on the new one.
+    // Recreate the topic under the same name. The old topic's recovery point must not apply to the new log.
     dir.retire_partitions(&[dir.partition_path("t", 0)]).expect("retired").remove(0);
     make_log(&fs, &dir, "t", 0, other);
     fs.kill();
@@ -355,8 +355,8 @@ fn ends_after_crash(fs: &MemoryFs) -> Vec<Offset> {
     directory(fs).partitions().expect("listed").into_iter().map(opened).map(|log| log.log_end_offset()).collect()
 }
 
-/// Syncing a whole volume fails if the write-back of any file on it has failed, even another program's file. An fsync
-/// of the log's own files then shows whether the log is affected.
+/// Many logs are flushed with one sync of the whole volume. That sync fails if the write-back of any file has failed,
+/// even another program's file. Each log must then fsync its own files, and succeed if they are unaffected.
 #[test]
 fn a_failed_write_back_of_another_program_affects_no_log() {
     let fs = MemoryFs::new();
@@ -404,8 +404,8 @@ fn a_volume_sync_does_not_hide_an_earlier_failed_sync() {
     assert_eq!(flushed, [None, Some(3)]);
 }
 
-/// `begin_syncs` starts the writes of several logs before each log is synced individually. A write error from that
-/// first step must still fail the log's sync.
+/// `begin_syncs` writes the deferred appends of several logs, and each log is synced afterwards. If a log's write fails
+/// in the first step, its sync must report that error.
 #[test]
 fn a_started_flush_keeps_its_write_errors() {
     let fs = MemoryFs::new();

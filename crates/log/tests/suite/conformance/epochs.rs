@@ -54,7 +54,7 @@ fn an_epoch_removed_at_the_end_is_gone_for_good_when_records_follow() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append_batches(2, 1);
     rig.log.close(NOW).expect("closed");
-    // Kafka and earlier releases store epochs without batches.
+    // Kafka and earlier Raftsman releases also store epochs that have no batches, such as epoch 3 here.
     rig.replace("leader-epoch-checkpoint", b"0\n2\n0 0\n3 2\n");
     rig.open_again(true, 2);
     rig.log.truncate_to(2).expect("truncated");

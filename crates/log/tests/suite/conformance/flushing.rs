@@ -45,7 +45,8 @@ fn a_truncation_invalidates_older_flushes() {
     before.sync().expect("synced");
     rig.log.truncate_to(2).expect("truncated");
     rig.append_batches(4, 2);
-    // The flush `before` covers offsets up to 6. Those offsets exist again after the truncation, but with other data.
+    // The flush `before` began before the truncation and covers offsets up to 6. Those offsets now hold other records,
+    // so completing that flush must not advance the flushed offset.
     assert_eq!(rig.log.complete_flush(before).expect("completed"), 0);
     let late = rig.log.begin_flush().expect("something to flush");
     rig.log.truncate_to(4).expect("truncated");

@@ -52,7 +52,7 @@ fn an_index_entry_may_have_the_position_of_an_earlier_batch() {
     rig.replace(&name(0, "index"), &entries.map(u32::to_be_bytes).concat());
     rig.replace(&name(0, "timeindex"), &[&NOW.0.to_be_bytes()[..], &[0; 4]].concat());
     put_segment(&rig, 9, []);
-    // Corrupts a magic byte, so that any scan from the start of the segment fails.
+    // Corrupt the second batch's magic byte, so that the reads below succeed only if they use the index.
     content[batch_bytes + 16] = 9;
     rig.replace(&name(0, "log"), &content);
     assert_eq!(rig.open_again(true, 9), Recovery::default());

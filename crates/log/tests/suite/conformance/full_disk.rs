@@ -57,7 +57,7 @@ fn retention_makes_space_on_a_full_disk() {
     let segments = rig.log.segment_count();
     let later = raftsman_types::WallTime(NOW.0 + 1_000_000);
     let deleted = rig.log.delete_old_segments(end, later).expect("deleting needs no disk space");
-    // The expired active segment is kept, because replacing it would need disk space.
+    // The active segment has expired too, but is kept: deleting it would require creating a new one on a full disk.
     assert_eq!((deleted.segments, rig.log.segment_count()), (segments - 1, 1));
     assert!(rig.log.offline_error().is_none());
     rig.fs.set_capacity(None);

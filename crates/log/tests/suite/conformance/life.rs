@@ -59,7 +59,7 @@ enum Step {
         keys: usize,
     },
     Later,
-    /// A clean restart. The producer snapshot with the index `corrupt`, if it exists, is corrupted first.
+    /// A clean restart. Before the log is reopened, the test corrupts producer snapshot number `corrupt`, if it exists.
     Restart {
         corrupt: usize,
     },
@@ -239,8 +239,8 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
         Step::Repeat { producer } => repeat(rig, model, *producer),
         Step::End { producer, commit } => end(rig, model, *producer, *commit),
         Step::Truncate { percent } => {
-            // Never truncate below `committed_upto`: compaction has dropped records based on the transaction markers
-            // there.
+            // Never truncate below `committed_upto`. Compaction has already dropped records because of the transaction
+            // markers below that offset, so those markers must stay.
             let floor = model.committed_upto.max(model.start);
             let offset = floor + (model.end - floor) * i64::from(*percent) / 100;
             let end = rig.log.truncate_to(offset).expect("truncated");
@@ -333,7 +333,8 @@ fn end(rig: &mut Rig, model: &mut Model, producer: i64, committed: bool) {
     note(model, info, producer, Some(committed), Vec::new());
 }
 
-/// A producer that retries its last batch gets the original offsets, as long as the batch is in the log.
+/// Resends the producer's last batch, if it is still in the log. Checks that the log detects the duplicate and returns
+/// the original offsets.
 fn repeat(rig: &mut Rig, model: &mut Model, producer: i64) {
     if producer == BUMPS_EPOCH && model.open_batches(producer).next().is_none() {
         return;

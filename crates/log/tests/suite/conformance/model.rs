@@ -10,7 +10,8 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::rig::{NOW, Rig, batch};
 
-/// When the data of a killed process is synced: before the log is opened, afterwards, or never.
+/// When the test syncs the data that a killed process left in the page cache: before it reopens the log, afterwards, or
+/// never.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Sync {
     Never,
@@ -109,7 +110,8 @@ fn check(rig: &Rig, model: &Model) {
         let next = model.batches[i..].iter().find(|later| later.header().partition_leader_epoch > epoch);
         let end = next.map_or(model.end, RecordBatch::base_offset);
         assert_eq!(log.end_offset_for(epoch), Some((epoch, end)), "end of epoch {epoch}");
-        // A batch that contains the read's upper offset limit is not returned, even if it is the read's first batch.
+        // A read returns only batches that lie entirely below its upper offset limit. That holds even for the first
+        // batch, so a limit inside that batch gives an empty result.
         let below = log.read(offset, 10_000, batch.last_offset(), true).expect("readable");
         assert!(below.is_empty() && below.next_offset == offset);
     }
@@ -146,8 +148,8 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step, seed: i64) {
             let end = rig.log.truncate_to(offset).expect("truncated");
             model.truncate(offset);
             if model.batches.is_empty() {
-                // The log is empty now. Take its end from the log itself, because the start offset may have been inside
-                // a removed batch.
+                // The log is empty now. Take the end offset from the real log instead of predicting it: if the log
+                // start offset was inside a removed batch, the log may now end below that offset.
                 assert!(end <= offset);
                 model.end = end;
                 model.start = model.start.min(end);

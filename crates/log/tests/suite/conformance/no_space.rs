@@ -287,7 +287,8 @@ fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
         for tally in [&once, &lasting] {
             assert!(tally.put_off + tally.through > 0, "{}: {tally:?}", change.name);
         }
-        // Only changes that remove several segments, one file at a time, can fail halfway and take the log offline.
+        // A failed write takes the log offline only if it interrupts an operation halfway. That can happen only to
+        // truncations and resets that remove several segments, because they remove one file at a time.
         let goes_far_back = ["cut far back", "cut all"].contains(&change.name) || change.name.starts_with("reset");
         assert_eq!(once.offline > 0, goes_far_back, "{}: {once:?}", change.name);
     }
@@ -314,8 +315,8 @@ fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
 fn a_change_without_file_descriptors_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let tally = sweep(&change, Strike::NoFile);
-        // A truncation or reset can run out of file descriptors halfway and take the log offline. `reserve_files`
-        // prevents that, but needs `BoundedFs`, which this test does not use.
+        // Only a truncation or reset may take the log offline, by running out of file descriptors halfway. In
+        // production `reserve_files` prevents that, but it needs `BoundedFs`, which this test does not use.
         assert_eq!(tally.offline > 0, change.is_cut(), "{}: {tally:?}", change.name);
     }
 }

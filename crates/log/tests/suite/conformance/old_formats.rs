@@ -43,8 +43,8 @@ fn old_log() -> Rig {
         &name(16),
         &[old(V1, None, 16..20), stored_batch(2, 20, 6).into(), stored_batch(2, 22, 7).into()].concat(),
     );
-    // The index entries match the format 2 batches, so only the segment's first message reveals that it needs
-    // conversion.
+    // Write valid indexes that point to a format 2 batch. The log can then tell only from the segment's first message
+    // that the segment needs conversion.
     let position = (rig.content(&name(16)).len() - stored_batch(2, 22, 7).len()) as u32;
     rig.replace("00000000000000000016.index", &[7, position].map(u32::to_be_bytes).concat());
     rig.replace("00000000000000000016.timeindex", &[&(NOW.0 + 22).to_be_bytes()[..], &7_u32.to_be_bytes()].concat());

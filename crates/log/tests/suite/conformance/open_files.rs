@@ -138,7 +138,8 @@ fn a_file_in_use_is_not_closed() {
     many.append(0).unwrap();
     many.append(1).unwrap();
     let tickets: Vec<_> = many.logs[..2].iter_mut().map(|log| log.begin_flush().unwrap()).collect();
-    // Running flushes hold both allowed files, so neither can be closed and the limit is temporarily exceeded.
+    // The limit is two open files, and both are in use by running flushes. Neither can be closed, so these appends
+    // temporarily exceed the limit.
     for i in 2..6 {
         many.append(i).unwrap();
         assert_eq!((many.is_open(0), many.is_open(1)), (true, true));
@@ -228,8 +229,8 @@ fn opening_other_files_closes_idle_segment_files() {
     }
 }
 
-/// Makes each attempt to open a file during an append fail in turn. The log rolls segments, and writes indexes and
-/// producer snapshots.
+/// Repeats an append, and each time makes a different one of its file opens fail. An append opens files to roll a
+/// segment, and to write indexes and producer snapshots.
 #[test]
 fn an_append_without_file_descriptors_changes_nothing() {
     let mut met = 0;
@@ -297,8 +298,8 @@ fn a_read_without_file_descriptors_can_be_retried() {
     rig.append_batches(1, 1);
 }
 
-/// Makes each attempt to open a file during a flush fail in turn. A flush opens sealed segments, their indexes,
-/// `leader-epoch-checkpoint` and the directory.
+/// Repeats a flush, and each time makes a different one of its file opens fail. A flush opens sealed segments, their
+/// indexes, `leader-epoch-checkpoint` and the directory.
 #[test]
 fn a_flush_without_file_descriptors_can_be_retried() {
     let mut met = 0;
@@ -363,8 +364,8 @@ fn handed_over(at: Offset) -> bytes::Bytes {
     leader.log.producers_below(at)
 }
 
-/// An empty log whose start offset is inside a replicated batch is reset to that batch's base offset. Each attempt to
-/// open a file during the reset fails in turn.
+/// A follower's empty log starts at offset 102 and receives a batch that begins at 100, so the log is reset to 100.
+/// Whichever file fails to open during that reset, the log must keep its producer state or go offline.
 #[test]
 fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
     let mut met = 0;

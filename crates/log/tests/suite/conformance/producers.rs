@@ -204,8 +204,9 @@ fn known(rig: &Rig) -> Vec<i64> {
     rig.log.active_producers().iter().map(|producer| producer.id.0).collect()
 }
 
-/// Eviction must follow the log order. To check that, the newest producers have the lowest ids, all timestamps are
-/// equal, and every third producer has written only a transaction marker.
+/// A log with too many producers must evict them in the order of their last writes. The test rules out other orders:
+/// the newest producers have the lowest ids, and all timestamps are equal. Every third producer has written only a
+/// transaction marker.
 #[test]
 fn restarts_and_followers_forget_the_same_producers_as_the_leader() {
     let config = LogConfig { max_producer_ids: 15, ..small_segments() };
@@ -296,7 +297,7 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset() {
     assert_eq!(stable(&rig), expected, "after a crash");
     rig.log.on_high_watermark_updated(5);
     assert_eq!(stable(&rig)[5..], expected[5..]);
-    // The truncation removes one of two markers, and another marker then ends that transaction.
+    // The truncation removes producer 1's commit marker, which reopens its transaction. An abort marker then ends it.
     rig.log.truncate_to(5).expect("truncated");
     assert_eq!(rig.log.last_stable_offset_below(5), 2);
     rig.append(marker(1, false), 0);
@@ -349,8 +350,8 @@ fn a_truncation_restores_producers_of_a_log_recovered_empty() {
     assert_eq!(rejected(&mut rig, 5, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
 }
 
-/// The leader sends the producer state of deleted batches to a replica that starts after those batches, and the replica
-/// keeps that state.
+/// A follower whose log starts at a later offset never sees the batches that the leader has deleted. The leader sends
+/// it the producer state from those batches instead, and the follower keeps that state.
 #[test]
 fn producers_of_deleted_records_are_handed_over() {
     let mut leader = Rig::new(LogConfig::default());

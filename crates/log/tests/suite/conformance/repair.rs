@@ -346,8 +346,9 @@ fn a_crash_tail_adds_no_records_and_hides_no_intact_batch() {
 
 #[test]
 fn a_destroyed_header_hides_no_later_batches() {
-    // Two cases: a flushed batch whose length points beyond the end of the file, and a garbage header after the
-    // recovery point.
+    // Corrupt the bytes at `positions` in the tail's first batch. In the first case the batch is flushed, and its
+    // length points beyond the end of the file. In the second it is above the recovery point, and its header is
+    // garbage.
     for (positions, recovery_point) in [(vec![9, 70], END + 3), (Vec::from_iter(0..30), 3)] {
         let mut tail = [batch_with_value(END, &[7; 100]), two_batches(END + 1)].concat();
         positions.into_iter().for_each(|position| tail[position] ^= 0x14);

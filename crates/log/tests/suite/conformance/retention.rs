@@ -67,7 +67,8 @@ fn a_checkpointed_start_applies_only_to_the_same_log() {
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("restored");
     assert_eq!(rig.log.log_start_offset(), 7);
-    // After a reset, as when a follower copies its leader's log again, the old checkpointed start is ignored.
+    // Reset the log, as a follower does before it copies its leader's log again. The log start offset that was
+    // checkpointed before the reset (7) must then be ignored.
     rig.log.reset_to(0).expect("emptied");
     rig.append_batches(10, 2);
     rig.restart();

@@ -71,7 +71,7 @@ impl Rig {
         recovery
     }
 
-    /// Opens the log after a kill, without syncing its data.
+    /// Opens the log as after a process kill. Data that the killed process left in the page cache is not synced.
     pub fn open_unsynced(&mut self, recovery_point: Offset) {
         let fs: Arc<dyn FileSystem> = Arc::new(self.fs.clone());
         let path = PathBuf::from(DIRECTORY);
@@ -80,7 +80,8 @@ impl Rig {
         self.log.defer_writes(self.defers);
     }
 
-    /// Opens the log after a kill, like a broker that has synced the volume first.
+    /// Opens the log as after a process kill. Syncs the whole volume first, as a broker does, so that the data that the
+    /// killed process left in the page cache is durable.
     pub fn open_synced(&mut self, recovery_point: Offset) -> Recovery {
         let fs: Arc<dyn FileSystem> = Arc::new(self.fs.clone());
         self.fs.open_volume(Path::new("/data")).and_then(|volume| volume.sync()).expect("synced");

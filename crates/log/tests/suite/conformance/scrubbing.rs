@@ -77,7 +77,7 @@ fn truncated_and_removed_files_are_found() {
 #[test]
 fn flipped_bits_in_indexes_are_found_unless_the_entry_is_still_true() {
     let rig = filled();
-    // The `harmless` bits of an entry change only its offset, and leave the entry valid by Kafka's rules: an offset
+    // Skip the `harmless` bits. Flipping one changes the entry's offset to another that Kafka's rules allow: an offset
     // index entry may name a later batch, and a time index entry may name either record of its batch.
     for (suffix, entry_bytes, harmless) in [(".index", 8, 25..28), (".timeindex", 12, 88..89)] {
         let name = &rig.file_names(suffix)[0];

@@ -74,8 +74,8 @@ impl Rig {
         self.try_read(0, ALL, Offset::MAX).expect("read")
     }
 
-    /// Repeats the read until it is entirely zero-copy. One read may not be enough, because any I/O that needed the
-    /// disk, even for file metadata, makes the next read copy the data.
+    /// Repeats the read until it is entirely zero-copy. One read may not be enough: after any I/O that went to the
+    /// disk, even for file metadata, the log falls back to copying the data for the next read.
     fn pin(&self) -> ReadData {
         let pinned = (0..100).map(|_| self.read()).find(|data| data.chunks.is_empty() == self.is_supported);
         pinned.expect("verified batches are pinned")
@@ -130,7 +130,8 @@ fn zero_copy_returns_the_same_batches_as_a_copy_within_all_limits() {
 
 #[test]
 fn written_batches_are_pinned_until_their_file_is_closed() {
-    // Several logs are tried, because the kernel may evict a page at any time.
+    // The test needs a log whose first read is zero-copy. The kernel may evict a page at any time and so prevent that,
+    // so try several logs.
     let mut rigs = (0..100).map(|_| Rig::with(&[200_000]));
     let mut rig = rigs.find(|rig| rig.read().chunks.is_empty() == rig.is_supported).expect("the first read pins");
     assert_eq!(rig.log.release_cold_files(), !rig.is_supported);
@@ -141,8 +142,8 @@ fn written_batches_are_pinned_until_their_file_is_closed() {
 
 #[test]
 fn truncation_and_new_appends_do_not_change_a_response() {
-    // The offsets put the truncation point in bytes that are already in the socket, in bytes that are still in a pipe,
-    // and in the file's last page.
+    // Truncate while a zero-copy response is being sent. Depending on the offset, the truncation point is in bytes that
+    // are already in the socket, in bytes that are still in a pipe, or in the file's last page.
     for offset in [0, 1, 2, 3] {
         let mut rig = Rig::with(&[10_000, 500_000, 300_000, 10]);
         let expected = rig.copy();
@@ -156,8 +157,8 @@ fn truncation_and_new_appends_do_not_change_a_response() {
     }
 }
 
-/// A truncation must not first write the deferred batches that it removes, because that write would fail on a full
-/// disk.
+/// Deferred batches are appended in memory and written at the next flush. A truncation that removes such batches must
+/// not write them to the file first, because that write would fail on a full disk.
 #[test]
 fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
     let written_bytes = || {
@@ -238,8 +239,8 @@ fn evicted_batches_are_verified_whoever_reads_them_back() {
     ];
     for read_back in readers {
         let mut rig = Rig::with(&[]);
-        // The log does not notice a handle that was opened before its inotify watch, so this handle can simulate disk
-        // corruption.
+        // The log uses inotify to notice when others open its files. Open this handle before that watch exists, so that
+        // a write through it goes unnoticed, like real disk corruption.
         let disk = rig.open_segment();
         rig.append(&[200_000]);
         disk.write_all_at(b"corrupt", 100_000).expect("written");

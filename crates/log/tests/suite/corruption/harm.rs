@@ -127,11 +127,12 @@ impl Harm {
     }
 }
 
-/// Lists the corruptions to try on `world`: at every field boundary, at every bit, and at some random positions.
+/// Lists the corruptions to try on the files of `world`, a log directory prepared for the test. They hit every field
+/// boundary, every bit, and some random positions.
 pub fn every(world: &World, seed: u64) -> Vec<Harm> {
     let mut all = Vec::new();
-    // Top-level files, such as checkpoints, are similar in all test directories (worlds). Corrupt these files only in
-    // the two worlds named "kept".
+    // Top-level files, such as checkpoints, are similar in all worlds, so corrupt them only in the two worlds whose
+    // names start with "kept".
     let mine = |path: &&String| path.contains('/') || world.name.starts_with("kept");
     for (path, bytes) in world.files.iter().filter(|(path, _)| mine(path)) {
         of_file(world, path, bytes, seed, &mut all);

@@ -86,7 +86,7 @@ fn changes(world: &World, corrupt: &Files) -> BTreeMap<String, usize> {
     paths.filter_map(first_change).collect()
 }
 
-/// One corrupt directory that is being checked.
+/// One test case: a corrupted copy of a log directory, described by how it differs from the intact original.
 struct Case<'a> {
     world: &'a World,
     changes: BTreeMap<String, usize>,
@@ -151,9 +151,9 @@ impl Case<'_> {
         self.written.iter().any(|(.., other)| other.bytes() == batch.bytes()) || self.moved_in_a_gap(batch).is_some()
     }
 
-    /// Returns the original batch if corruption has changed the base offset of `moved` to another offset within a gap
-    /// of a compacted log. The log cannot detect this: the CRC does not cover the base offset, and the offsets stay in
-    /// order.
+    /// Checks whether `moved` is a batch whose corrupt base offset has shifted it within an offset gap of a compacted
+    /// log. If so, returns the original batch. The log cannot detect this corruption: the CRC does not cover the base
+    /// offset, and the offsets stay in order.
     fn moved_in_a_gap(&self, moved: &RecordBatch) -> Option<&RecordBatch> {
         let batches = &self.world.truth.batches;
         let original = batches.values().find(|other| other.bytes()[8..] == moved.bytes()[8..])?;
@@ -171,7 +171,7 @@ impl Case<'_> {
     }
 }
 
-/// Checks a corrupt directory.
+/// Opens the `corrupt` files as a log directory, and checks the outcome against the intact original in `world`.
 pub fn judge(world: &World, corrupt: &Files) -> Result<Verdict, String> {
     let (changes, written) = (changes(world, corrupt), written(&world.files));
     let case = Case { world, changes, written, stored_epochs: stored_epochs(corrupt) };
@@ -271,7 +271,7 @@ fn judge_batches(case: &Case<'_>, log: &Log) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a batch is in the log with a different offset.
+/// Whether the log returns `batch` at another offset, because corruption has shifted it within a compaction gap.
 fn is_elsewhere(case: &Case<'_>, log: &Log, batch: &RecordBatch) -> bool {
     let before = case.world.truth.batches.range(..batch.base_offset()).next_back();
     let from = before.map_or(0, |(_, before)| before.header().next_offset()).max(log.log_start_offset());
@@ -288,7 +288,7 @@ fn judge_walk(case: &Case<'_>, log: &Log, max_bytes: usize) -> Result<(), String
         let data = match log.read(from, max_bytes, Offset::MAX, true) {
             Ok(data) => data,
             Err(ReadError::Corrupt { .. }) if case.harms_log() || case.touches("leader-epoch") => {
-                // Like an operator, continue reading after the corruption.
+                // Skip the corrupt batch, as an operator would, and continue reading at the next batch.
                 let Some(batch) = case.world.truth.batch_at(from) else { return Ok(()) };
                 from = batch.last_offset().max(from) + 1;
                 continue;
@@ -348,7 +348,7 @@ fn judge_responses(case: &Case<'_>, log: &Log) -> Result<(), String> {
     Ok(())
 }
 
-/// A producer that retries its last batch gets the original offsets.
+/// Checks that a producer that retries its last batch gets the batch's original offsets.
 fn judge_producers(case: &Case<'_>, log: &mut Log) -> Result<(), String> {
     let truth = &case.world.truth;
     if log.producer_count() != truth.producers {

@@ -120,7 +120,8 @@ fn intact_directories_open_as_they_were() {
 /// Regression cases that `RAFTSMAN_DAMAGE_STATES=all` once found, and that the default sample rarely includes.
 #[test]
 fn earlier_failures_stay_fixed() {
-    // Later batches overwrite earlier ones. A read used to mistake the jump in offsets for a compaction gap.
+    // The swap moves later batches to the place of earlier ones. A read used to mistake the resulting jump in offsets
+    // for a gap left by compaction.
     let moved = Harm::SwapBlocks { path: "t-0/00000000000000000000.log".into(), one: 108, other: 583, length: 462 };
     // The flipped bit makes an epoch in `leader-epoch-checkpoint` start too early, below the recovery point. The
     // batches that now fall into the wrong epoch may be unreadable, but all others must stay readable.

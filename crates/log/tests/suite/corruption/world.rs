@@ -78,7 +78,7 @@ impl World {
             worlds.push(World::build("one segment", one_segment(), end, write_kept));
             worlds.push(World::build("compacted", compacted(), end, write_compacted));
         }
-        // Killed while compacted segments replace the originals.
+        // Kill the writer at several points while compaction replaces the original segments with the compacted ones.
         for changes in [14, 18, 22, 26] {
             worlds.push(World::in_a_swap(changes));
         }
@@ -181,8 +181,8 @@ impl Writer {
     }
 }
 
-/// Writes a log with several epochs, all codecs, idempotent and transactional producers, and a log start offset inside
-/// a batch. Returns an earlier version of the files.
+/// Writes an uncompacted log with several epochs, all codecs, idempotent and transactional producers, and a log start
+/// offset inside a batch. Returns a copy of the files that was taken before the writing finished.
 fn write_kept(writer: &mut Writer) -> Files {
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
     for (i, codec) in codecs.into_iter().enumerate() {

@@ -15,8 +15,8 @@ pub(super) struct Backups {
     /// The cached list of backups and its expiry time. The mutex is held during a refresh, so that
     /// all partitions share one request.
     listed: tokio::sync::Mutex<Option<(Result<ListedBackups, BucketError>, MonotonicTime)>>,
-    /// For each deleted topic, the `MetadataImage::version` at which this broker first saw the topic in
-    /// `MetadataImage::abandoned_prefixes`.
+    /// For each permanently deleted topic that still has objects in object storage, the metadata version at which this
+    /// broker first saw it in `MetadataImage::abandoned_prefixes`. Backups of that version or later lack the topic.
     abandoned: Mutex<BTreeMap<TopicId, u64>>,
 }
 
@@ -36,8 +36,9 @@ impl Remote {
         listed
     }
 
-    /// Returns, for each topic in `image.abandoned_prefixes`, the `MetadataImage::version` at which this broker first
-    /// saw the topic there. Backups of that version or a later one do not contain the topic.
+    /// `image.abandoned_prefixes` lists the permanently deleted topics that still have objects in object storage.
+    /// Returns, for each of them, the metadata version at which this broker first saw it there. Backups of that version
+    /// or a later one do not contain the topic.
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));

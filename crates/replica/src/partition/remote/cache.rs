@@ -78,8 +78,8 @@ impl Cache {
         self.blocks.lock().bytes + self.small.lock().bytes
     }
 
-    /// Whether any downloads are waiting for cache space. Space can become free without a notification, when a block's
-    /// `kept_until` time passes.
+    /// Whether any downloads are waiting for cache space. The caller then has to poll, because nothing notifies it when
+    /// a block's protection from eviction (`kept_until`) ends.
     pub fn has_waiting(&self) -> bool {
         !self.blocks.lock().waiting.is_empty() || !self.small.lock().waiting.is_empty()
     }
@@ -100,8 +100,8 @@ impl Cache {
     }
 
     /// Returns whether the object is cached, and queues its download if it is not. `ahead` marks a prefetch. A prefetch
-    /// is dropped if it would bring the unevictable bytes above half of the pool. Those bytes are the running downloads
-    /// and the blocks that are still protected (`Stored::kept_until`).
+    /// is dropped if more than half of the pool would then be unevictable. Running downloads are unevictable, and so
+    /// are recently downloaded or read blocks (`Stored::kept_until`).
     ///
     /// # Errors
     /// The object's last download has failed.
@@ -187,7 +187,8 @@ impl LruPool {
         while let Some(key) = self.waiting.pop_front() {
             let Some(Entry::Waiting { partition, asked, is_ahead }) = self.entries.get(&key) else { continue };
             let bytes = load_bytes(&key.1);
-            // A block that is larger than the size limit is loaded alone.
+            // A download that exceeds the whole size limit could never fit. Unless it is a prefetch, it may start once
+            // nothing in the pool is unevictable (`kept == 0`).
             let fits = if *is_ahead { kept + bytes <= self.limit / 2 } else { kept == 0 || kept + bytes <= self.limit };
             match partition.upgrade() {
                 Some(partition) if now.since(*asked) > QUEUED_LOAD_TIMEOUT => left.push(partition),

@@ -17,7 +17,7 @@ use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
 /// The maximum number of remote log changes per request, so that they fit into one metadata log entry.
 const MAX_BATCH: usize = 1000;
 
-/// Identifies a queued request: its partition, and `true` for `AdvanceStart` or `false` for `Replace`. So each
+/// The key of a queued request: its partition and its kind (`true` for `AdvanceStart`, `false` for `Replace`). A
 /// partition has at most one queued request of each kind.
 type Key = (TopicIdPartition, bool);
 
@@ -69,7 +69,8 @@ impl CommitBatch {
                     continue;
                 }
                 Ok(Some(ErrorCode::UnsupportedVersion)) => Some("not all nodes have been upgraded".to_owned()),
-                // The change was rejected because this broker's metadata is stale. A later image will show the reason.
+                // Other errors normally mean that this broker and the controller have different metadata. They are not
+                // reported, because a later metadata image will show what has changed.
                 Ok(_) => None,
                 Err(failure) => Some(failure.to_string()),
             };
@@ -98,8 +99,8 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// Sends a change to the controller, and waits until the change is applied or obsolete. Returns `None` if the
-    /// leader epoch has ended. Otherwise the inner `Option` is the partition's current remote log.
+    /// Sends a change of the remote log to the controller, and waits until the change is applied or obsolete. Returns
+    /// `Some` with the partition's current remote log (itself an `Option`), or `None` if the leader epoch has ended.
     pub(super) async fn commit_remote(
         self: &Arc<Self>,
         remote: &Remote,

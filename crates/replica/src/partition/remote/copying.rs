@@ -41,7 +41,8 @@ struct CopyingLeader {
 }
 
 impl Partition {
-    /// Schedules the copier if this replica leads and uses tiered storage or backups.
+    /// Schedules the copier, which uploads the log to object storage, if this replica is the leader and uses tiered
+    /// storage or backups.
     pub fn queue_copier(self: &Arc<Self>) {
         let state = self.state.lock_for_visit();
         let uses_bucket = state.log.config().is_tiered || state.remote.log.is_some();
@@ -83,7 +84,8 @@ impl Partition {
         }
     }
 
-    /// The copier of the current leader epoch, if this replica leads.
+    /// Returns the copier in `slot`, after creating a new one if it is missing or belongs to another leader epoch.
+    /// Returns `None` unless this replica is online, and either leads or is restoring its log in order to lead.
     fn current_copier<'a>(
         self: &Arc<Self>,
         slot: &'a mut Option<Box<Copier>>,
@@ -103,7 +105,8 @@ impl Partition {
         for offset in copier.corrupt_offsets() {
             self.report_corrupt_object(*offset, &format!("the object at offset {offset} is marked as corrupt"));
         }
-        // Corruption is reported only after the copier has searched object storage, which may have a newer manifest.
+        // If the copier failed on a corrupt manifest or other object, report that only after the copier has searched
+        // object storage for a newer manifest, which may no longer need the corrupt object.
         if let Some(CopyError::Bucket(error)) = error
             && error.is_corruption()
             && copier.has_searched()
@@ -140,7 +143,7 @@ impl Partition {
     /// A leader's remote log and upload lag, for metrics. Sends no request to object storage.
     pub(in crate::partition) fn measure_remote(&self, state: &ReplicaState) -> Option<RemoteMeasures> {
         let log = state.remote.log.as_deref().filter(|_| state.copying_epoch().is_some())?;
-        // A read error is ignored here, because a separate alert covers unreadable logs.
+        // If the log cannot be read, report no upload lag. A separate alert covers unreadable logs.
         let uncopied = state.uncopied().unwrap_or_default();
         let lag = self.settings.read().tiering.copy_lag.filter(|_| state.log.config().is_tiered);
         let due = lag.map_or(&[][..], |lag| lag.due(&uncopied, self.core.wall_time()));
@@ -225,8 +228,8 @@ impl Leader for CopyingLeader {
     }
 
     fn unique_name(&self) -> String {
-        // The name includes the time, because broker and leader epochs can repeat after the metadata is restored from a
-        // backup.
+        // Epochs alone would not make the object name unique, because they can repeat after the cluster metadata is
+        // restored from a backup. The name therefore includes the time.
         let core = &self.partition.core;
         let time = self.now().0.unsigned_abs();
         let writer_id = self.remote.config.writer_id;

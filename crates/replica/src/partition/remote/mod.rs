@@ -150,7 +150,8 @@ impl Partition {
         }
     }
 
-    /// Makes a leader delete the local records below the start of its tiered log.
+    /// If this replica leads a tiered topic, advances the local log start offset to the remote log's start offset, but
+    /// not past the high watermark. The local records below that offset are deleted.
     pub(super) fn follow_remote_start(self: &Arc<Self>, state: &mut ReplicaState) {
         let Some(start) = state.tiered().map(|log| log.start.min(state.high_watermark)) else { return };
         if matches!(state.role, Role::Leader(_)) && start > state.log.log_start_offset() {
@@ -162,9 +163,9 @@ impl Partition {
         }
     }
 
-    /// Aligns a new leader's log with the remote log, which takes precedence because it has only committed
-    /// records. If the local log is shorter, or diverges after an unclean election, it is reset to the remote
-    /// log's end.
+    /// Makes a new leader's local log continue the remote log. If the local log is shorter, or has diverged after an
+    /// unclean election, it is emptied and restarts at the remote log's end. The remote log takes precedence because it
+    /// has only committed records.
     pub(super) fn continue_remote_log(
         self: &Arc<Self>,
         state: &mut ReplicaState,

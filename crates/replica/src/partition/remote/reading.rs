@@ -21,7 +21,8 @@ use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
 /// The delay before a failed download is reported, so that clients do not retry in a tight loop.
 const FAILURE_PAUSE: Duration = Duration::from_millis(500);
-/// How often a lookup requests an object again, so that the queued download does not expire.
+/// How often a lookup that waits for an object repeats its download request. A queued download expires unless it is
+/// requested again.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Partition {

@@ -61,7 +61,7 @@ fn the_only_replica_is_repaired_from_its_backup() {
     await_condition("the backup is made", || tiering.remote().end == 4);
     let replica = tiering.manager(1).partition(AT).unwrap();
     replica.sync_files();
-    // The segment may have been rolled after the first record.
+    // The record to corrupt is in segment 1 if the log was rolled after the first record, and otherwise in segment 0.
     let segments = [1, 0].map(|base| tiering.path(1).join(format!("orders-0/{base:020}.log")));
     crate::tests::repair::corrupt_text(segments.iter().find(|path| path.exists()).unwrap(), "2222");
     tiering.fail(Some(""));
@@ -91,7 +91,8 @@ fn a_transaction_that_continues_beyond_the_backup_is_aborted() {
     }
 }
 
-/// Also covers KAFKA-15388: offset gaps in a log that was compacted earlier.
+/// The log is compacted while object storage is down. The next backup must copy the compacted log despite its offset
+/// gaps (compare KAFKA-15388).
 #[test]
 fn what_compaction_has_touched_before_it_was_copied_is_copied_whole() {
     let tiering = Tiering::with(

@@ -7,7 +7,8 @@ use raftsman_types::{BrokerId, TopicPartition};
 use super::{AT, TIERED, Tiering, await_condition};
 use crate::tests::cluster::directory_id;
 
-/// Regression test for KAFKA-15351 and KAFKA-16146.
+/// The log start offset of a tiered log survives a leader change and a restart. Regression test for KAFKA-15351 and
+/// KAFKA-16146.
 #[test]
 fn the_start_survives_elections_and_restarts() {
     let mut tiering = Tiering::start(2, &TIERED);
@@ -22,7 +23,8 @@ fn the_start_survives_elections_and_restarts() {
     assert_eq!((tiering.list(-2), tiering.read(1)), (Ok(1), vec![2, 3]));
 }
 
-/// Regression test for KAFKA-16890 and KAFKA-16511.
+/// A new leader uploads only the records that are not in object storage yet, even if its segment boundaries differ from
+/// the old leader's. Regression test for KAFKA-16890 and KAFKA-16511.
 #[test]
 fn a_leader_whose_segments_end_elsewhere_copies_only_the_rest() {
     let mut tiering = Tiering::start(2, &TIERED[..2]);
@@ -59,7 +61,7 @@ fn a_replaced_broker_copies_only_the_local_tail() {
     assert_eq!(tiering.read(0), [1, 2, 3]);
 }
 
-/// Regression test for KAFKA-16711.
+/// Uploads continue after the replica has moved to another log directory. Regression test for KAFKA-16711.
 #[test]
 fn copying_goes_on_after_a_move_to_another_disk() {
     let mut tiering = Tiering::start(1, &TIERED);

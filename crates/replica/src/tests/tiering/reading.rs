@@ -21,11 +21,12 @@ fn consumers_read_remote_and_local_records_as_one_log() {
     assert_eq!(tiering.fetch(read_at(4)).unwrap().log_start_offset, 0);
     let from_follower = tiering.manager(2).fetch(AT, FetchRead { allows_follower: true, ..read_at(0) });
     assert_eq!(from_follower, Err(FetchError::NotLeaderOrFollower));
-    // A remote fetch must respect `max_bytes` unless `at_least_one` is set (KAFKA-19462).
+    // A fetch from object storage must respect `max_bytes` unless `at_least_one` is set (KAFKA-19462).
     assert_eq!(tiering.fetch(FetchRead { max_bytes: 60, at_least_one: false, ..read_at(0) }).unwrap().bytes(), 0);
 }
 
-/// Regression test for Redpanda issues 28642, 18599 and 18112.
+/// A timestamp lookup searches both the remote and the local records, and never returns an offset below the log start
+/// offset. Regression test for Redpanda issues 28642, 18599 and 18112.
 #[test]
 fn a_search_by_time_covers_both_parts_and_nothing_below_the_start() {
     let tiering = Tiering::start(1, &TIERED);
@@ -45,7 +46,8 @@ fn a_search_by_time_covers_both_parts_and_nothing_below_the_start() {
     }
 }
 
-/// Regression test for KAFKA-17801 and KAFKA-16780.
+/// A `read_committed` consumer skips an aborted transaction in object storage, even if the abort marker was uploaded
+/// later than the records. Regression test for KAFKA-17801 and KAFKA-16780.
 #[test]
 fn an_aborted_transaction_is_known_in_each_piece_with_its_records() {
     let tiering = Tiering::start(1, &TIERED);
@@ -66,7 +68,8 @@ fn an_aborted_transaction_is_known_in_each_piece_with_its_records() {
     assert_eq!(tiering.read(0), [1, 3, 5]);
 }
 
-/// Regression test for Redpanda issue 14402.
+/// The end offset of a leader epoch is found even if the epoch's records are only in object storage. Regression test
+/// for Redpanda issue 14402.
 #[test]
 fn epochs_that_only_the_bucket_has_end_where_they_did() {
     let mut tiering = Tiering::start(2, &TIERED);
@@ -131,7 +134,8 @@ fn a_corrupt_object_is_never_served() {
     assert_eq!(tiering.read(0), [1]);
 }
 
-/// Regression test for KAFKA-19763.
+/// All consumers make progress, even if together they read more remote blocks than the cache holds. Regression test for
+/// KAFKA-19763.
 #[test]
 fn more_readers_than_the_cache_has_blocks_for_all_get_through() {
     const BATCHES: i64 = 80;

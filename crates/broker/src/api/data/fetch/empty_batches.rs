@@ -37,8 +37,8 @@ pub(super) async fn fetch_records(
     }
 }
 
-/// Appends the result of a later [`fetch_records`] to `earlier`. An empty batch is kept only if neither result has
-/// records.
+/// Appends `more`, the result of a later [`fetch_records`] on the same partition, to `earlier`. If either has records,
+/// drops any empty batch (one whose records were all removed by compaction).
 pub(super) fn append_records(earlier: &mut Fetched, more: Chunks) {
     let has_records = |chunks: &Chunks| {
         chunks.first().is_some_and(|chunk| BatchHeader::parse(chunk).is_ok_and(|header| header.record_count > 0))

@@ -18,16 +18,16 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session};
 use crate::reserved_read::read_reserved;
 
-/// From this version on a request has a size limit for the whole response. The first batch may exceed it (KIP-74).
+/// The first Fetch version with a size limit for the whole response. The first batch may exceed the limit (KIP-74).
 const RESPONSE_LIMIT_FROM: i16 = 3;
-/// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
+/// The first Fetch version whose clients understand the error KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 6;
-/// From this version on clients read from followers (KIP-392).
+/// The first Fetch version whose clients can read from followers (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
 /// After reading this many bytes, a fetch yields to the other connections of its network thread.
 const YIELD_AFTER_BYTES: usize = 512 << 10;
-/// How often a fetch that has some records and is waiting for `fetch.min.bytes` checks the response memory budget. If
-/// the budget is exhausted, the fetch responds early to free its memory.
+/// A fetch that waits for `fetch.min.bytes` holds memory for the records that it has already read. At this interval, it
+/// checks whether the memory budget for responses is exhausted, and if so responds early to free that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
 /// The parameters that apply to all partitions of a request.
@@ -49,7 +49,8 @@ pub(super) struct FetchParameters<'a> {
 }
 
 impl<'a> FetchParameters<'a> {
-    /// Extracts the parameters from a request. `space` is the number of bytes that the client's quota has left.
+    /// Extracts the parameters from a Fetch request. `space` is the number of bytes that the client may still fetch
+    /// without exceeding its quota.
     pub fn new(
         ctx: &Context,
         request: &FetchRequest,
@@ -109,8 +110,9 @@ pub(super) async fn read(
     is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
-    // Without a fetch session, the first pass does not watch the partitions for changes (`watches`). Watching has a
-    // cost, and most requests never wait.
+    // A fetch that has to wait for records watches its partitions for changes (`watches`). Watching has a cost, and
+    // most fetches never wait. So a fetch without a session starts watching only after its first read of the
+    // partitions.
     let mut reader = Reader {
         ctx,
         params,
@@ -239,7 +241,8 @@ impl Reader<'_> {
         if response.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
             && earlier.take().is_some()
         {
-            // The records in `earlier` were deleted from the log while the fetch waited.
+            // The records that this fetch has already read (`earlier`) were deleted from the log while the fetch
+            // waited.
             response.result = Err(ErrorCode::OffsetOutOfRange);
         }
         if let (Some(earlier), Ok(more)) = (earlier, &mut response.result) {
@@ -268,8 +271,8 @@ impl Reader<'_> {
         let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
-        // Only a partition's first read may use zero-copy, because zero-copy (`pinned`) batches are sent before all
-        // copied batches.
+        // Only the first read of a partition may use zero-copy. The response sends zero-copy (`pinned`) batches before
+        // all copied batches, so zero-copy batches from a later read would be sent out of order.
         let transfer = if params.allows_zero_copy && earlier.is_none() { Transfer::ZeroCopy } else { Transfer::Copy };
         let read = FetchRead {
             fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),
@@ -294,7 +297,8 @@ impl Reader<'_> {
         let has_more = fetched.diverging.is_none()
             && !fetched.is_pending
             && fetched.next_offset < fetched.end_for(params.isolation);
-        // If an `at_least_one` read returns nothing, the cause is a gap in the log rather than a size limit.
+        // An `at_least_one` read ignores the size limit for its first batch. If it still returns nothing, the cause is
+        // a gap in the log, not a limit.
         let is_limited = has_more && !(fits && read.at_least_one && fetched.is_empty());
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
         self.pass.lacks_memory |= is_limited && lacks_memory;

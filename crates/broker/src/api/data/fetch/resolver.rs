@@ -50,7 +50,8 @@ impl<'a> Resolver<'a> {
         let state = topic.image.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         Ok(ResolvedPartition {
             at: TopicIdPartition { topic_id: topic.image.id, partition },
-            // A leader is always in the ISR. Checking the leader first saves a CPU cache miss.
+            // A leader is always in the ISR, so the first test is only a shortcut. It avoids reading `isr`, which would
+            // cost a CPU cache miss.
             is_in_sync: state.leader == Some(node_id) || state.isr.contains(&node_id),
             delay_ms: topic.delay_ms.filter(|_| !self.ignores_delay),
         })

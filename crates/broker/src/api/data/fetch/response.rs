@@ -34,7 +34,7 @@ pub(super) fn build_response(
         });
     }
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
-    // Most fetches have one topic, so the first topic gets capacity for all partitions.
+    // Most fetches have only one topic, so preallocate the first topic's list for all partitions of the response.
     let mut capacity = replies.len();
     for (number, response) in replies {
         let is_new = partitions.record_sent(number, &response.result) || response.nearest.is_some();

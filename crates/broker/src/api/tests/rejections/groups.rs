@@ -104,8 +104,8 @@ pub(super) async fn consumer_groups() {
     }
 }
 
-/// The group coordinator itself checks Describe on the topics that a subscription pattern matches, and caches the
-/// matches.
+/// A subscription pattern matches only topics on which the member has the Describe permission. The group coordinator
+/// checks this itself, and caches the matches.
 #[tokio::test]
 async fn patterns_match_only_describable_topics() {
     for (user, assigned) in [(CLIENT, 0), (OTHER_USER, 1)] {

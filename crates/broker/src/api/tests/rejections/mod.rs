@@ -163,7 +163,8 @@ async fn check<R: Request<Response: Debug>>(
         checked
             .extend(permissions.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
     });
-    // Building a request may advance a session's epoch, so every request that is built must be sent.
+    // Calling `request` may advance the client's session epoch. Every request that is built must therefore be sent, or
+    // the broker would see a gap in the epochs.
     let first = request();
     STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&first)));
     let mut first = Some(first);

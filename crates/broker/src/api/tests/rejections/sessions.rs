@@ -70,7 +70,8 @@ async fn a_share_session_belongs_to_its_principal_and_ends_reading_with_the_righ
     assert_eq!(broker.ask(&next(1), 2).await.unwrap().responses[0].partitions[0].error_code, 29);
 }
 
-/// The stolen producer id is rejected even though the thief may write to the topic and has its own transactional id.
+/// A user who sends another user's producer id is rejected, even though this user may write to the topic and has a
+/// transactional id of their own.
 #[tokio::test]
 async fn a_stolen_producer_id_is_useless() {
     let sole = coordinator();

@@ -45,7 +45,7 @@ pub(super) async fn members() {
 #[tokio::test]
 pub(super) async fn offsets() {
     let sole = coordinator();
-    // Offsets can only be changed once the last member has left.
+    // Join (member epoch 0) and leave (-1), because offsets can be changed only once the last member has left.
     heartbeat(&sole.broker, 0).await;
     heartbeat(&sole.broker, -1).await;
     table! { &sole.broker;

@@ -1,4 +1,4 @@
-//! Requests about topics and their records.
+//! Tests the rejection of requests about topics and their records.
 
 use raftsman_protocol::Records;
 use raftsman_records::Compression;

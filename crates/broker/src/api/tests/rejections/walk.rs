@@ -49,7 +49,7 @@ const FORWARDED: &[ApiKey] = &[
     ApiKey::UpdateFeatures,
 ];
 
-/// A request with its header.
+/// An encoded request, including its header, that the test sends to the broker.
 pub(super) struct Step {
     key: ApiKey,
     version: i16,
@@ -119,9 +119,9 @@ async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     failures
 }
 
-/// Replaces each existing name in a frame with its nonexistent counterpart from `NAMES`. `walk_listener` also applies
-/// this to one of the two responses that it compares. If the responses leak a name that was not in the request, they
-/// then differ and the test fails.
+/// Replaces each name of an existing resource in a frame with its nonexistent counterpart from `NAMES`. `walk_listener`
+/// sends each request with both kinds of names. The two responses must be equal once the names in the first are
+/// replaced too. Otherwise they reveal whether a resource exists.
 fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for (existing, missing) in NAMES {

@@ -17,12 +17,13 @@ use rand::Rng;
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::{acls, alter_client_quotas};
 
-/// A copied ACL's ID starts with this many bytes of the ID of the link that copied it. A link deletes only the ACLs
-/// whose IDs have its own prefix.
+/// An ACL that a cluster link copies gets an ID that starts with this many bytes of the link's ID. The prefix marks the
+/// link as the owner, and a link deletes only the ACLs that it owns.
 const OWNER_BYTES: usize = 8;
 
-/// The topics that a link has made writable, and the principals that have ALLOW ACLs on them. The applications of these
-/// principals now use this cluster, so revoking their access in the source cluster must not lock them out here.
+/// Identifies the applications that have moved from the source cluster to this one: the topics that a link has made
+/// writable, and the principals with ALLOW ACLs on them. Revoking their access in the source cluster must not lock them
+/// out here.
 struct MovedApplications<'a> {
     topics: BTreeSet<Arc<str>>,
     principals: BTreeSet<&'a str>,
@@ -46,9 +47,9 @@ impl<'a> MovedApplications<'a> {
         acl.resource_type == ResourceType::Topic && next.is_some_and(|topic| acl.covers(topic))
     }
 
-    /// Whether the link must not copy the creation or deletion of this ACL, because the change would affect an
-    /// application that has moved to this cluster. A change to a prefixed, wildcard or non-topic ACL is blocked only if
-    /// it restricts access (`restricts`).
+    /// Whether the link must not copy the creation or deletion of this ACL from the source cluster, because it would
+    /// affect an application that now uses this cluster. For a prefixed, wildcard or non-topic ACL, this holds only if
+    /// the change restricts access (`restricts`).
     fn is_frozen(&self, acl: &Acl, restricts: bool) -> bool {
         match acl.resource_type {
             ResourceType::Topic => {

@@ -68,8 +68,8 @@ impl<'a> LinkChange<'a> {
         Call { caller: &owner, ..*self.call }.permits(operation, resource)
     }
 
-    /// Completes the promotion or failover of a whole link once all its topics are writable. A promotion also needs
-    /// `has_all_topics`, which means that a final scan of the source cluster has reported all its topics.
+    /// Completes the promotion or failover of a whole link once all its mirror topics are writable. A promotion also
+    /// requires `has_all_topics`: a final scan of the source cluster has reported all source topics to the controller.
     pub fn close_if_done(&mut self, has_all_topics: bool) {
         let closed = match self.link.state {
             LinkState::Promoting if has_all_topics => LinkState::Promoted,

@@ -19,8 +19,8 @@ const MAX_LINKS: usize = 100;
 /// The maximum size of a link's settings. It is large enough for a bundle of CA certificates in PEM format.
 const MAX_SETTINGS_BYTES: usize = 1 << 20;
 
-/// Builds the link that a `create` command describes. If the link already exists, all its settings are replaced.
-/// Keeping some could send the stored credentials to a different address.
+/// Builds the link that a `create` command describes. If the link already exists, all its settings are replaced. If
+/// they were merged, a command could change only the address and have the stored credentials sent there.
 pub(super) fn configure(
     call: &Call<'_>,
     request: &AlterLinkRequest,
@@ -143,8 +143,9 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    /// Lets the link resume copying a former mirror topic that was made writable and then deleted. Returns whether
-    /// `topic` is such a topic.
+    /// Handles `recopy` for a former mirror topic that was made writable and then deleted. The link remembers such
+    /// topics and does not copy them. This method makes the link forget `topic`, so that it is copied again. Returns
+    /// false if `topic` is not such a topic.
     fn forget_deleted(&mut self, topic: &str) -> Result<bool, RequestError> {
         let image = self.call.context.image;
         let link_id = self.link.id;
@@ -187,9 +188,9 @@ impl LinkChange<'_> {
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
             (LinkAction::Resume, _) if !before.state.is_writable() => {
-                // `resume --force` lets the mirror continue although it has missed source records. For a topic named
-                // with `--topic`, set `accepts_gaps` even if `failures` has no gap yet, because `link describe` can
-                // show a gap before the metadata records it.
+                // `resume --force` lets a mirror continue although it has missed source records (a gap). Normally the
+                // gap must be recorded in `failures`. A topic named with `--topic` is exempt, because the operator may
+                // have seen the gap in `link describe` before the metadata records it.
                 let is_gap =
                     |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
                 mirror.accepts_gaps = request.force

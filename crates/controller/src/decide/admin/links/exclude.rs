@@ -1,5 +1,5 @@
-//! Handles `raftsman link exclude`, which adds topics or groups to those that a link does not copy. With it, an
-//! operator confirms that leaving them out is intended.
+//! Handles `raftsman link exclude`, which adds topics or groups to a cluster link's list of names not to copy. An
+//! operator uses it to confirm that the link is meant to leave them out.
 
 use raftsman_metadata::{NamePattern, Operation, features};
 use raftsman_protocol::Str;

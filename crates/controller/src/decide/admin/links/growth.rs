@@ -1,6 +1,6 @@
-//! Records the source topics that received more records after the link stopped copying them. The list is kept in the
-//! metadata, so that the operator is still warned if the source topic, the source cluster or the link coordinator is
-//! lost.
+//! Records the source topics that received more records after the cluster link stopped copying them, so that the
+//! operator can be warned of records that the mirror lacks. The list is kept in the metadata, so that it survives the
+//! loss of the source topic, the source cluster or the link coordinator.
 
 use raftsman_metadata::features;
 use raftsman_protocol::messages::alter_link::GrownTopic;

@@ -41,8 +41,9 @@ impl LinkChange<'_> {
     }
 
     fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
-        // Cap the reported end offsets at those in `mirror.ends`. A failover may interrupt the link while it rewinds a
-        // mirror or adopts an existing local topic. The records beyond those offsets then did not come from the source.
+        // While the link rewinds a mirror or adopts an existing local topic, `mirror.ends` holds the offsets at which
+        // the logs must end. If a failover interrupts that work, a log may still have later records, which did not come
+        // from the source. So cap the reported end offsets at `mirror.ends`.
         let limit = |index: usize| match mirror.ends.get(index) {
             _ if mirror.ends.is_empty() => Offset::MAX,
             end => end.map_or(0, |end| end.offset),
@@ -55,7 +56,8 @@ impl LinkChange<'_> {
         let reached = ends.iter().enumerate().map(end).collect();
         for (offsets, end) in mirror.offsets.iter_mut().zip(ends) {
             match mirror.state {
-                // Keep the highest log end, because a repeated rewind may find the log already truncated.
+                // `old_end` is the log end offset before the rewind. If the rewind is repeated, the log may already be
+                // truncated, so keep the highest offset reported.
                 LinkState::Stopping => offsets.old_end = offsets.old_end.max(end.end_offset),
                 LinkState::Truncating => offsets.new_end = end.end_offset,
                 _ => {}

@@ -37,8 +37,8 @@ impl<'a> LinkChange<'a> {
 
     fn incomplete_promotions(&self, updates: &[&MirrorUpdate]) -> BTreeSet<i64> {
         let image = self.draft.image();
-        // Below `raftsman.metadata.version` 4, promotions are not atomic, because a link coordinator of release 0.2
-        // promotes `_schemas` in a separate, later request.
+        // Below `raftsman.metadata.version` 4, do not require a promotion's topics to be promoted all together. The
+        // link coordinator may then run release 0.2, which promotes `_schemas` in a separate, later request.
         if !features::has_link_accounts(image) {
             return BTreeSet::new();
         }
@@ -63,8 +63,8 @@ impl<'a> LinkChange<'a> {
         topics
     }
 
-    /// Returns the promotion ID for the topics in `chosen`, which makes them become writable together. Running
-    /// promotions that include any of these topics are merged under this ID.
+    /// Returns the promotion ID to give to the mirror topics in `chosen`. Topics with the same ID become writable
+    /// together. If a chosen topic is already being promoted, the other topics of that promotion get this ID too.
     pub fn join_promotions(&mut self, chosen: &Chosen<'_>) -> i64 {
         if !features::has_link_accounts(self.draft.image()) {
             return 0;

@@ -19,7 +19,7 @@ use crate::decide::context::RequestError;
 /// The divergence point of a topic: the offsets at which one cluster last stopped copying it from the other cluster.
 struct Fork {
     ends: Vec<Offset>,
-    /// See [`Mirror::complete_at`].
+    /// The time up to which the copy is known to have all of its source's tombstones ([`Mirror::complete_at`]).
     complete_at: WallTime,
     /// Whether the topic became writable in this cluster through a promotion, which is usually meant to be permanent.
     is_promoted_here: bool,
@@ -45,8 +45,9 @@ impl LinkChange<'_> {
             is_changed |= self.rewind_topic(source, is_forced, rng)?;
             self.draft.may_split();
         }
-        // Rewinding a whole link after a failover makes the link follow the source again, even if no topic needed a
-        // rewind. This does not apply if the source cluster now mirrors topics of this cluster.
+        // If the request rewinds a whole link that has failed over, the link follows the source again, even if no topic
+        // needed a rewind. The exception is a reversed setup, in which the source cluster now mirrors this cluster's
+        // topics.
         let image = self.draft.image();
         let is_followed = |it: &SourceTopic| image.topic_ids.get(&*it.name) == Some(&TopicId(it.follows));
         let ends_drill = self.link.state == LinkState::FailedOver
@@ -122,8 +123,9 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        // Each cluster may have stored a divergence point. Ignore the source's point if this topic was already rewound
-        // to it. This cluster's point is then the newer one, even if its end offsets are lower.
+        // Both clusters may have stored a divergence point, and normally the one with the higher offsets is used. But
+        // if this topic was already rewound to the source's point, ignore that point. This cluster's point was then
+        // stored later, even if its offsets are lower.
         let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
         let is_superseded =
             here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);

@@ -21,9 +21,9 @@ use crate::decide::partitions::deleted;
 use crate::decide::partitions::reassignment::target_replicas;
 
 impl LinkChange<'_> {
-    /// Creates or updates the mirror of a source topic. If the source topic was once a mirror of a local topic and was
-    /// then promoted, that local topic becomes the mirror (it is adopted). Only a user's `create` command adopts
-    /// topics, because adoption makes a writable topic read-only.
+    /// Creates or updates the mirror of a source topic. In a failback, the source topic is a promoted former mirror of
+    /// a local topic. If `may_adopt` is set, that local topic is then adopted: it becomes the mirror. Only a user's
+    /// `create` command sets `may_adopt`, because adoption makes a writable topic read-only.
     pub fn follow(&mut self, source: &SourceTopic, may_adopt: bool, rng: &mut impl Rng) {
         let existing = self.draft.image().topic_by_name(&source.name).cloned();
         let mirror = existing.as_ref().and_then(|topic| self.draft.image().mirrors.get(&topic.id)).cloned();
@@ -110,8 +110,9 @@ impl LinkChange<'_> {
         {
             return self.note(NoteKind::Topic, &source.name, message);
         }
-        // The local log can be reused only if it still has the records that the source had before its promotion. Set
-        // `needed_from`, so that each partition leader checks this.
+        // The local log can be reused only if it still has the unexpired records that the source topic has kept from
+        // before its promotion. Store the first such offset in `needed_from`. Each partition leader compares its log
+        // start offset with it, and reports the partition as diverged if records are missing.
         if features::has_link_accounts(self.draft.image()) {
             offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
             let compacts_more = self.compacts_more(topic, source);

@@ -14,8 +14,8 @@ pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) ->
         let member = &members[*position];
         (member.instance_id.is_none(), member.instance_id, member.id)
     });
-    // Select at most as many subscribers for a topic as it has partitions. For each distinct subscription, `open` lists
-    // the topics that can still take more subscribers.
+    // A topic with N partitions is assigned to at most its first N subscribers. For each distinct subscription, `open`
+    // lists the topics that have fewer so far, so that later members need not check the full topics again.
     let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
     let mut open: HashMap<_, Vec<Uuid>> = HashMap::new();
     for position in order {

@@ -89,7 +89,8 @@ fn uniform_prefers_members_that_will_hear_of_it_first() {
             &ReplicaRacks::new(),
         ))
     };
-    // Partitions 6 and 7 have no owner, and go to the members whose next heartbeats come first.
+    // Each member is given as (seconds until its next heartbeat, its partitions). Partitions 6 and 7 have no owner, and
+    // go to the members whose next heartbeats come first.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (0, &[4, 5])], 8), ["A0 A1", "A2 A3 A7", "A4 A5 A6"]);
     // The last member has just joined, and gets a partition from the member whose next heartbeat comes first.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (3, &[4, 5]), (0, &[])], 6), ["A0 A1", "A2", "A4 A5", "A3"]);

@@ -56,7 +56,8 @@ impl<'a> Distribution<'a> {
 
     /// Assigns partitions when all members subscribe to the same topics. Each member gets an equal share. If the
     /// partitions do not divide evenly, members that already have more than the equal share are the first to get one
-    /// extra. Where there is a choice, partitions move between the members whose next heartbeats come first.
+    /// extra. A member learns of a change only from its next heartbeat. So where there is a choice, partitions are
+    /// taken from, and given to, the members that will send a heartbeat soonest.
     fn assign_homogeneous(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());

@@ -33,7 +33,7 @@ pub enum Change {
     Epoch(Option<ConsumerGroupMetadataValue>),
     /// A legacy record in which Kafka 4.0 stored the group's topics. The metadata hash in `Epoch` has replaced it.
     PartitionMetadata {
-        /// False if the record is a tombstone, which is the only form in which Raftsman writes it.
+        /// Whether the record has a value. Raftsman writes this record only as a tombstone (`false`).
         is_there: bool,
     },
     /// A member, and what it subscribes to.

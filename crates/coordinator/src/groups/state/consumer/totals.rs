@@ -18,7 +18,8 @@ pub struct Totals {
     pub owners: usize,
     /// The partitions that members own or are still revoking.
     pub held: Tally<(Uuid, i32)>,
-    /// The number of members in each epoch, counting only members that are stable or have left temporarily.
+    /// For each member epoch, the number of members at that epoch that have nothing to reconcile: stable members, and
+    /// static members that have left temporarily.
     pub settled: Tally<i32>,
     /// The number of classic protocol members. The next two fields count these members by epoch and by protocol.
     pub classic: usize,

@@ -19,7 +19,7 @@ use crate::groups::consumer_protocol::Partitions;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareGroup {
     membership: Membership<ShareGroupMetadataValue, ShareMember>,
-    /// The topics for which partition leaders may have stored state for the group.
+    /// The topics for which share partition state (start offsets and delivery counts) may exist for this group.
     pub(crate) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
 }
 

@@ -194,8 +194,9 @@ fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     }
 }
 
-/// Decodes a member state. Kafka's codes start at 1, and the codes of earlier Raftsman releases start at 0, so 1 and 2
-/// are ambiguous. `revoking` resolves the ambiguity: the state is `Unrevoked` only if tasks are pending revocation.
+/// Decodes a member state. Kafka numbers `Stable`, `Unrevoked` and `Unreleased` from 1, and earlier Raftsman releases
+/// from 0, so 1 and 2 each have two meanings. In both cases one meaning is `Unrevoked`, which applies exactly if the
+/// member has tasks to revoke (`revoking`).
 fn member_state(number: i8, revoking: &Held) -> MemberState {
     match number {
         0..=3 if !revoking.is_empty() => MemberState::Unrevoked,

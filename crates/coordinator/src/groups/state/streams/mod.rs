@@ -14,8 +14,8 @@ pub use self::change::{Change, ChangeKey};
 use super::consumer::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, MemberState};
 use super::members::{EpochRecord, Membership};
 
-/// A marker that replaces a task's assignment epoch when one of the task's input topics has been deleted. A marked task
-/// must be revoked, so that it restarts.
+/// Stored in place of the epoch in which a member got a task, once one of the task's input topics has been deleted. The
+/// member must revoke such a task, so that the task restarts.
 pub(crate) const OUTDATED: i32 = i32::MAX;
 
 /// What a member does with a task.
@@ -207,8 +207,9 @@ impl Member {
 }
 
 impl Current {
-    /// Whether the member has no task to revoke or to wait for. Checking `state` is not enough: earlier releases do not
-    /// know the `OUTDATED` marker, and may store `Stable` although a marked task must still be revoked.
+    /// Whether the member has no task to revoke or to wait for. A task whose input topic was deleted is marked
+    /// `OUTDATED`, and must be revoked. Earlier releases do not know that marker and may have stored `Stable` anyway,
+    /// so checking `state` is not enough.
     pub(crate) fn is_stable(&self) -> bool {
         self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
     }

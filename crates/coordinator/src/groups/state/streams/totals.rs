@@ -10,10 +10,11 @@ use crate::groups::state::tally::{Delta, Tally};
 /// Running counts over a streams group's members, so that a heartbeat need not iterate over all members.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
-    /// The number of members whose target assignment is not empty. `warmups` counts the warm-up tasks in all targets.
+    /// `owners` is the number of members with a non-empty target assignment. `warmups` is the number of warm-up tasks
+    /// in all target assignments.
     pub owners: usize,
     pub warmups: usize,
-    /// The number of members in each epoch, counting only members that are stable or have left temporarily.
+    /// For each member epoch, the number of members in that epoch that are stable or have left temporarily.
     pub settled: Tally<i32>,
     /// The number of members with an interactive query endpoint. `endpoint_digests` is the sum of their
     /// [`endpoint_digest`] hashes. When the sum changes, members must be sent new endpoint information.
