@@ -119,6 +119,7 @@ pub struct Reservation {
 
 impl Reservation {
     /// Reserves memory for the next read. Returns how many of the wanted bytes may be read.
+    #[inline]
     pub fn reserve(&mut self, wanted: usize) -> usize {
         let total = self.filled.saturating_add(wanted);
         if total > self.reserved && self.budget.share_queue.is_empty() {
@@ -130,6 +131,7 @@ impl Reservation {
     /// Reserves memory for a batch that exceeds what [`reserve`](Self::reserve) has allowed. Returns false
     /// if the budget has no space for it.
     #[must_use]
+    #[inline]
     pub fn reserve_batch(&mut self, bytes: usize) -> bool {
         let total = self.filled + bytes;
         let is_first = self.filled == 0;
@@ -152,6 +154,7 @@ impl Reservation {
     /// Marks `bytes` of the reservation as filled with records, and grows the reservation if needed. Returns false if
     /// the budget has no space for the records. The caller must then drop the records.
     #[must_use]
+    #[inline]
     pub fn fill(&mut self, bytes: usize) -> bool {
         let fits = self.reserve_batch(bytes);
         if fits {

@@ -12,6 +12,7 @@ pub struct Records {
 
 impl Records {
     /// The result of a zero-copy read, which can only be encoded and sent.
+    #[inline]
     pub fn with_pinned(pinned: Vec<PinnedBytes>, chunks: Chunks) -> Records {
         Records { pinned, ..Records::from(chunks) }
     }

@@ -21,6 +21,7 @@ pub struct PinnedBytes {
 }
 
 impl PinnedBytes {
+    #[inline]
     pub fn total_length(parts: &[PinnedBytes]) -> usize {
         parts.iter().map(|part| part.length).sum()
     }

@@ -39,6 +39,7 @@ pub struct ReadData {
 }
 
 impl ReadData {
+    #[inline]
     pub fn len(&self) -> usize {
         PinnedBytes::total_length(&self.pinned) + self.chunks.iter().map(Bytes::len).sum::<usize>()
     }

@@ -15,6 +15,7 @@ pub struct TopicImage {
 }
 
 impl TopicImage {
+    #[inline]
     pub fn partition(&self, index: i32) -> Option<&Arc<PartitionImage>> {
         self.partitions.get(&index)
     }

@@ -44,6 +44,10 @@ use crate::{
 /// tiered topic, at the controller. A shorter request timeout limits only the wait for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Each request looks up its partitions here, so the map uses a fast hash function. Clients cannot cause collisions,
+/// because topic ids are random.
+pub(crate) type PartitionMap = HashMap<TopicIdPartition, Arc<Partition>, foldhash::fast::RandomState>;
+
 /// All replicas on this broker. Clones refer to the same manager.
 #[derive(Clone)]
 pub struct ReplicaManager {
@@ -55,7 +59,7 @@ pub(crate) struct Replicas {
     pub directories: Arc<[Arc<Directory>]>,
     /// Log directories that could not be opened.
     pub unusable: Vec<PathBuf>,
-    pub partitions: RwLock<HashMap<TopicIdPartition, Arc<Partition>>>,
+    pub partitions: RwLock<PartitionMap>,
     /// Replicas whose logs are corrupt below the flushed offset. They are copied again from their leaders, if the
     /// metadata allows it.
     pub corrupt: Mutex<BTreeMap<TopicIdPartition, CorruptReplica>>,

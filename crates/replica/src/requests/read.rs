@@ -89,11 +89,13 @@ impl Fetched {
         }
     }
 
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.pinned.is_empty() && self.chunks.is_empty()
     }
 
     /// The size of all batches in bytes.
+    #[inline]
     pub fn bytes(&self) -> usize {
         PinnedBytes::total_length(&self.pinned) + self.chunks.iter().map(Bytes::len).sum::<usize>()
     }

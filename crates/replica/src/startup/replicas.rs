@@ -1,7 +1,7 @@
 //! Opens all replicas of a broker when it starts, and closes them when it stops.
 
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 use crate::background::checkpoints::write_last_checkpoint;
 use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
 use crate::disk::log_memory::LogMemory;
-use crate::manager::Replicas;
+use crate::manager::{PartitionMap, Replicas};
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 use crate::settings::TopicSettings;
@@ -39,7 +39,7 @@ pub(crate) struct FoundReplicas {
     pub directories: Vec<Arc<Directory>>,
     /// Log directories that could not be opened, plus those in `ReplicaConfig::unusable_directories`.
     pub unusable: Vec<PathBuf>,
-    pub partitions: HashMap<TopicIdPartition, Arc<Partition>>,
+    pub partitions: PartitionMap,
     pub corrupt: BTreeMap<TopicIdPartition, CorruptReplica>,
     /// Copies of replicas that were moving between log directories.
     pub copies: Vec<Arc<Partition>>,
@@ -74,7 +74,7 @@ pub(crate) fn open(
     let mut opened = FoundReplicas {
         directories: Vec::new(),
         unusable: core.config.unusable_directories.clone(),
-        partitions: HashMap::new(),
+        partitions: PartitionMap::default(),
         corrupt: BTreeMap::new(),
         copies: Vec::new(),
         gone: BTreeSet::new(),
