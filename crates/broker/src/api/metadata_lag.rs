@@ -45,8 +45,9 @@ pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option
     }
 }
 
-/// Delays an error response until request handlers see the metadata that the replicas have applied. Does nothing unless
-/// one of `outcomes` is an error that a metadata change can cause.
+/// Delays an error response until this broker's metadata cache has caught up with its replica manager, which applies
+/// new metadata first, or until [`max_wait`] has passed. Does nothing unless one of `outcomes` is an error that a
+/// metadata change can cause.
 pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item = ErrorCode>) {
     let Some(max_wait) = outcomes.filter_map(max_wait).max() else { return };
     let version = ctx.state.replicas.metadata_version();

@@ -56,9 +56,13 @@ impl ShareStateService {
     /// Handles a request locally. Fails with NOT_COORDINATOR if this broker is not the share coordinator for the
     /// request's share-partition.
     pub async fn ask_here(&self, request_context: &RequestContext, request: &Request) -> Reply {
-        let name = request.key.name();
-        self.runtime.wait_for_shard(&name).await;
-        let driver = self.runtime.driver_of(&name)?;
+        self.ask_shard(&request.key.name(), request_context, request).await
+    }
+
+    /// Like [`ask_here`](Self::ask_here), for a caller that already has the coordinator key.
+    async fn ask_shard(&self, key: &str, request_context: &RequestContext, request: &Request) -> Reply {
+        self.runtime.wait_for_shard(key).await;
+        let driver = self.runtime.driver_of(key)?;
         self.runtime.ask(&driver, request_context, request, Some(self.runtime.response_timeout())).await?
     }
 
@@ -66,11 +70,14 @@ impl ShareStateService {
     /// `max_wait` while the coordinator is moving or loading.
     pub async fn ask(&self, request: &Request, max_wait: Duration) -> Reply {
         let asked_at = Instant::now();
+        let key = request.key.name();
         loop {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
-            let response = match leader_of::<ShareState>(&image, &request.key.name()) {
-                Some(leader) if leader == self.own_id => self.ask_here(&RequestContext::this_broker(), request).await,
+            let response = match leader_of::<ShareState>(&image, &key) {
+                Some(leader) if leader == self.own_id => {
+                    self.ask_shard(&key, &RequestContext::this_broker(), request).await
+                }
                 Some(leader) => ask_share_state(&self.peers, leader, request).await,
                 None => Err(ErrorCode::CoordinatorNotAvailable),
             };

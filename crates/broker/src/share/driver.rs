@@ -155,6 +155,7 @@ impl Driver {
 
     /// Runs before each state change. Updates the state machine's wall-clock time, and returns the values that `react`
     /// needs to detect what the change did.
+    #[inline]
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
@@ -168,6 +169,7 @@ impl Driver {
 
     /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
     /// the change and write dead letters.
+    #[inline]
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
         let machine = inner.kept.machine();
         inner.budget.set_used(machine.passed_over_count(&inner.limits));

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use raftsman_coordinator::share_partition::{DeliveryRules, Limits};
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{ConfigResource, MetadataImage, Settings};
 use raftsman_replica::Isolation;
-use raftsman_settings::{ShareBegin, group};
+use raftsman_settings::{OfGroup, Setting, ShareBegin, group};
 use raftsman_types::TopicId;
 
 use crate::config::ShareConfig;
@@ -20,29 +20,32 @@ pub(crate) struct ShareGroupSettings {
 
 impl ShareGroupSettings {
     pub fn of(image: &MetadataImage, config: &ShareConfig, group: &str) -> ShareGroupSettings {
-        let deliveries = config.delivery_count.of(image.group_setting(group, group::SHARE_DELIVERY_COUNT_LIMIT));
-        let dead_letter_topic = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
-        let waiting = image.group_setting(group, group::SHARE_PARTITION_MAX_WAITING_RECORDS);
-        let duration = |setting| {
-            image.group_setting(group, setting).map(|ms: i32| Duration::from_millis(ms.unsigned_abs().into()))
+        // Each ShareFetch request reads these settings, so avoid a lookup of the group for each of them.
+        let none = Settings::new();
+        let own = image.configs.get(&ConfigResource::group(group)).map_or(&none, |own| own);
+        let deliveries = config.delivery_count.of(group::SHARE_DELIVERY_COUNT_LIMIT.set_in(own));
+        let dead_letter_topic = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.set_in(own);
+        let waiting = group::SHARE_PARTITION_MAX_WAITING_RECORDS.set_in(own);
+        let duration = |setting: Setting<i32, OfGroup>| {
+            setting.set_in(own).map(|ms: i32| Duration::from_millis(ms.unsigned_abs().into()))
         };
         ShareGroupSettings {
             limits: Limits {
                 lock: config.record_lock.of_group(image, group, group::SHARE_RECORD_LOCK_DURATION_MS),
                 deliveries: i16::try_from(deliveries).unwrap_or(i16::MAX),
-                records: config.record_locks.of(image.group_setting(group, group::SHARE_PARTITION_MAX_RECORD_LOCKS)),
+                records: config.record_locks.of(group::SHARE_PARTITION_MAX_RECORD_LOCKS.set_in(own)),
                 keeps_dead_letters: dead_letter_topic.is_some_and(|name| !name.is_empty()),
                 waiting: waiting.map_or(Limits::DEFAULT.waiting, i64::from),
                 backoff: duration(group::SHARE_RETRY_BACKOFF_MS).unwrap_or(Limits::DEFAULT.backoff),
                 max_backoff: duration(group::SHARE_RETRY_BACKOFF_MAX_MS).unwrap_or(Limits::DEFAULT.max_backoff),
             },
-            isolation: match image.group_setting(group, group::SHARE_ISOLATION_LEVEL) {
+            isolation: match group::SHARE_ISOLATION_LEVEL.set_in(own) {
                 Some(level) if level.eq_ignore_ascii_case("read_committed") => Isolation::ReadCommitted,
                 _ => Isolation::ReadUncommitted,
             },
-            begins: image.group_setting(group, group::SHARE_AUTO_OFFSET_RESET).unwrap_or(ShareBegin::Latest),
-            allows_renewal: image.group_setting(group, group::SHARE_RENEW_ACKNOWLEDGE_ENABLE) != Some(false),
-            is_ordered: is_ordered(image, group),
+            begins: group::SHARE_AUTO_OFFSET_RESET.set_in(own).unwrap_or(ShareBegin::Latest),
+            allows_renewal: group::SHARE_RENEW_ACKNOWLEDGE_ENABLE.set_in(own) != Some(false),
+            is_ordered: is_ordered(group::SHARE_DELIVERY_ORDER.set_in(own)),
         }
     }
 
@@ -50,18 +53,16 @@ impl ShareGroupSettings {
     /// that a long-polling fetch does not use outdated settings.
     pub fn rules(image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
         let delay_ms = image.topic(topic).and_then(|topic| image.delivery_delay_ms(topic));
-        DeliveryRules { delay_ms, is_ordered: is_ordered(image, group) }
+        DeliveryRules { delay_ms, is_ordered: is_ordered(image.group_setting(group, group::SHARE_DELIVERY_ORDER)) }
     }
 }
 
-fn is_ordered(image: &MetadataImage, group: &str) -> bool {
-    image.group_setting(group, group::SHARE_DELIVERY_ORDER).is_some_and(|order| order.trim() == "key")
+fn is_ordered(delivery_order: Option<String>) -> bool {
+    delivery_order.is_some_and(|order| order.trim() == "key")
 }
 
 #[cfg(test)]
 mod tests {
-    use raftsman_metadata::ConfigResource;
-
     use super::*;
 
     #[test]
