@@ -47,12 +47,20 @@ pub(super) async fn find_checked(client: &Client, name: &str, topics: &[String])
 
 fn select(link: Option<DescribedLink>, name: &str, topics: &[String]) -> Result<DescribedLink, Failure> {
     let unknown = || Failure::Message(format!("there is no link {name}; `raftsman link list` shows the links"));
-    let mut link = link.ok_or_else(unknown)?;
+    select_topics(link.ok_or_else(unknown)?, topics)
+}
+
+pub(super) fn select_topics(mut link: DescribedLink, topics: &[String]) -> Result<DescribedLink, Failure> {
     link.topics.retain(|topic| topics.is_empty() || topics.iter().any(|name| topic.name == name.trim()));
-    match topics.iter().find(|name| link.topics.iter().all(|topic| topic.name != name.trim())) {
-        Some(topic) => Err(Failure::Message(format!("link {name} has no topic {topic}; --topic takes exact names"))),
-        None => Ok(link),
+    if let Some(topic) = missing_topic(&link, topics) {
+        return Err(Failure::Message(format!("link {} has no topic {topic}; --topic takes exact names", link.name)));
     }
+    Ok(link)
+}
+
+/// The first of these topics that is not a topic of the link.
+pub(super) fn missing_topic<'a>(link: &DescribedLink, topics: &'a [String]) -> Option<&'a String> {
+    topics.iter().find(|name| link.topics.iter().all(|topic| topic.name != name.trim()))
 }
 
 pub(super) async fn list(client: &Client) -> Result<(), Failure> {

@@ -14,7 +14,9 @@ use raftsman_tools::output::{count, say};
 use raftsman_types::listed;
 
 use super::arguments::{Selection, Transition};
-use super::describe::{DRY_RUN, find, find_checked, headline, number, print_topics, status, table};
+use super::describe::{
+    DRY_RUN, find, find_checked, headline, missing_topic, number, print_topics, select_topics, status, table,
+};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between progress reports if they differ, and if they are the same.
@@ -164,8 +166,13 @@ pub(super) async fn wait(
     let mut last_running = started;
     let mut last_report = (String::new(), started);
     loop {
-        let report = match find(client, &target.name, topics).await {
+        let report = match find(client, &target.name, &[]).await {
+            // A broker with older metadata does not list a topic that the operation has just created.
+            Ok(link) if missing_topic(&link, topics).is_some() && started.elapsed() <= METADATA_DELAY => {
+                "Waiting for the link's new topics".to_owned()
+            }
             Ok(link) => {
+                let link = select_topics(link, topics)?;
                 let mut pending: Vec<&str> = link.topics.iter().map(|topic| &*topic.state).collect();
                 pending.extend(topics.is_empty().then_some(&*link.state));
                 pending.retain(|state| !is_final(state));
