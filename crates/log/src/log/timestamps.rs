@@ -109,9 +109,9 @@ impl Log {
         largest.filter(|timestamp| *timestamp >= 0)
     }
 
-    /// Prepares the search of [`Log::offset_for_timestamp`], so that the caller can run it without the log's lock. The
-    /// lookup covers the first segment with a timestamp of at least `timestamp`, and is `None` if there is no such
-    /// segment. Returns a [`ColdRead`] instead of blocking on the disk; see [`Log::read_without_waiting`].
+    /// Like [`Log::offset_for_timestamp`], but returns a [`TimestampLookup`] that the caller can run without the log's
+    /// lock. The lookup searches only the first segment whose largest timestamp is at least `timestamp`. Returns `None`
+    /// if there is no such segment, or a [`ColdRead`] if preparing the lookup would block on the disk.
     ///
     /// # Errors
     /// Corrupt data or an I/O error.

@@ -124,8 +124,9 @@ impl<'a> SegmentBytes<'a> {
         }
         let bytes = self.read(position..self.length)?;
         let corrected = corrected_header(&bytes);
-        // The stored length is implausible. In flushed data, a torn write cannot explain that, so the length field is
-        // corrupt. Use only a corrected length there, because skipping by the stored one could miss intact batches.
+        // The stored length is implausible, so prefer a length at which the CRC matches. If there is none and the batch
+        // was flushed, return `None`. A flushed batch cannot be torn, so its length field is corrupt, and skipping that
+        // many bytes could miss intact batches.
         if corrected.is_some() || expected < self.unflushed_from {
             return Ok(corrected);
         }
