@@ -196,8 +196,7 @@ impl Log {
         loaded.recovery.converted_segments = converted;
         let has_none = loaded.segments.is_empty();
         if has_none {
-            // The log has no segments, which means that a crash interrupted `Log::reset_to` after it had removed them.
-            // Cap the checkpointed offsets at 0, because they describe the log before the reset.
+            // A crash interrupted `Log::reset_to` after it removed all segments. Cap the now stale checkpoints at 0.
             write_caps(&storage, Caps::default())?;
             caps = Some(Caps::default());
             loaded.segments.push(Segment::create(&storage, 0, now, &config)?);

@@ -262,8 +262,7 @@ impl Log {
             return Ok(false);
         };
         let FoundBatch { mut position, header, offset_is_confirmed } = first;
-        // Stop if the batch ends after `upto`, the read's offset limit. Do not stop if it also ends after the segment's
-        // end offset: such a batch is corrupt, and the checks below report it.
+        // Stop if the batch ends after `upto`. If it even ends after its segment, the checks below report corruption.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
         }
@@ -310,8 +309,7 @@ impl Log {
             if let Some(problem) = problem.filter(|_| taken == good && !done) {
                 return Err(problem);
             }
-            // If the block ends with a partial batch, that batch exceeds the remaining byte limit, so the read is
-            // complete in that case too.
+            // A partial batch at the block's end exceeds the remaining byte limit, so it also completes the read.
             if done || taken < block.len() {
                 return Ok(true);
             }
