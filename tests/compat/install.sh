@@ -147,7 +147,8 @@ case $1 in
     fi
     if ! docker info >/dev/null 2>&1; then
       [ "$(id -u)" = 0 ] || lack "the docker daemon does not answer and only root can start it: start dockerd"
-      setsid dockerd --pidfile "$target/dockerd.pid" >"$target/dockerd.log" 2>&1 </dev/null 9>&- &
+      # The daemon outlives the test that starts it, and that test's TMPDIR is then removed.
+      env -u TMPDIR setsid dockerd --pidfile "$target/dockerd.pid" >"$target/dockerd.log" 2>&1 </dev/null 9>&- &
       for _ in $(seq 1200); do
         docker info >/dev/null 2>&1 && exit 0
         read -r -t 0.1 <> <(:) || true
