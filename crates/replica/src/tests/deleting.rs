@@ -56,6 +56,19 @@ fn a_deletion_gets_a_response_when_it_would_survive_crashes_of_all_replicas() {
 }
 
 #[test]
+fn a_deletion_is_incomplete_until_the_log_start_offset_is_checkpointed() {
+    let cluster = Cluster::start(1, 1);
+    fill(&cluster, 1, 10);
+    let manager = cluster.manager(1);
+    // Without the background threads, no checkpoint is written.
+    manager.inner.stop_working();
+    manager.inner.drivers.join();
+    manager.delete_records(AT, 4).unwrap();
+    assert_eq!(starts(&cluster), [4]);
+    assert_eq!(manager.partition(AT).unwrap().low_watermark(), Some(0));
+}
+
+#[test]
 fn minus_one_deletes_all_committed_records_and_others_cannot_be_deleted() {
     let cluster = Cluster::start(3, 2);
     fill(&cluster, 1, 3);
