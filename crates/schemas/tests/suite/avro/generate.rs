@@ -65,7 +65,9 @@ impl Generator {
             10 => json!({"type": "map", "values": self.any_type(inner, namespace, depth + 1, true)}),
             11 | 12 if may_be_union => self.union(rng, namespace, depth),
             13 if !self.enclosing.is_empty() => {
-                let outer = self.enclosing.choose(rng);
+                // Inside a namespace, Avro 1.12 for Java cannot refer to an enclosing record that has none. We can.
+                let visible = self.enclosing.iter().filter(|name| namespace.is_empty() || name.contains('.'));
+                let outer = Vec::from_iter(visible).choose(rng).copied();
                 if may_be_union { json!(["null", outer]) } else { json!({"type": "array", "items": outer}) }
             }
             _ => self.named(inner, "record", namespace, depth),
