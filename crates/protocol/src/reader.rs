@@ -11,7 +11,7 @@ const MAX_STRING_BYTES: usize = 0x7fff;
 /// An empty name takes one byte in the frame and 32 in memory, so without a limit a frame of 100 MB
 /// could need gigabytes.
 const MEMORY_PER_FRAME_BYTE: usize = 8;
-const MEMORY_FOR_ANY_FRAME: usize = 16 << 10;
+const MEMORY_FOR_ANY_FRAME: usize = 256 << 10;
 /// Responses need more: a short name and an error code decode into a struct with the fields of all versions.
 const MEMORY_PER_RESPONSE_BYTE: usize = 32;
 

@@ -7,7 +7,7 @@ use crate::memory::bounded;
 
 /// The memory that a decode may hold in addition to eight times its input: the reader's own
 /// allowance, and as much again for errors and for one array that is reallocated.
-pub(super) const BESIDE: usize = 32 << 10;
+pub(super) const BESIDE: usize = 512 << 10;
 
 /// Decodes a body within the memory limit. An accepted one must survive a round trip.
 pub(super) fn check_body<M: Message>(body: Bytes, version: i16) -> Result<M, DecodeError> {

@@ -36,7 +36,7 @@ fn elements_that_are_larger_in_memory_are_limited_by_the_frame() {
         bytes.resize(3 + names, 1);
         Reader::new(bytes.into()).array(true, 1, |r| r.string(true)).map(|names| names.len())
     };
-    assert_eq!(dense(500), Ok(500), "no client's few names are too many");
+    assert_eq!(dense(10_000), Ok(10_000), "an admin client can list thousands of short names");
     assert!(matches!(dense(100_000), Err(DecodeError::TooDense { frame_bytes: 100_003, .. })));
     // The limit applies to all arrays of a frame together, not to each one.
     let mut nested = Vec::new();
@@ -46,7 +46,7 @@ fn elements_that_are_larger_in_memory_are_limited_by_the_frame() {
     }
     let mut r = Reader::new(nested.into());
     let arrays = (0..1_000).map_while(|_| r.array(true, 1, |r| r.string(true)).ok()).count();
-    assert!(arrays < 300, "{arrays} arrays of 3200 bytes each from 101 bytes");
+    assert!(arrays < 350, "{arrays} arrays of 3200 bytes each from 101 bytes");
 }
 
 #[test]
