@@ -157,7 +157,7 @@ mod tests {
         let batches = [batch(data(), 0), batch(data(), 4), batch(data().control(), 8), batch(data(), 12)];
         let found = [0, 4, 8, 12].map(|first| BatchRange { first, last: first + 3, is_visible: first != 4 });
         let list = |is_ordered, max_records| {
-            let rules = DeliveryRules { delay_ms: Some(10), is_ordered };
+            let rules = DeliveryRules { delay_ms: Some(10), is_ordered, ..Default::default() };
             let inspection = inspect((&batches, &found), 2, max_records, rules, WallTime(13)).unwrap();
             (Vec::from_iter(inspection.records.iter().map(|records| records.last)), inspection.end)
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{
-    DeadLetters, KeptPartition, Limits, Readiness, SharePartition, WaitingSummary,
+    DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SharePartition, WaitingSummary,
 };
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
 use raftsman_net::runtime::boxed;
@@ -21,7 +21,7 @@ use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a share fetch waits for the share coordinator to return the partition's state.
-const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long [`Driver::load`] waits, before it looks up the latest offset, for the high watermark to pass the records
 /// that were already acknowledged to producers.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
@@ -42,6 +42,26 @@ pub(super) struct Shared {
     /// Counts the records that were deleted from the log while their delivery was still held back by a backoff, a delay
     /// or per-key ordering.
     pub removed: Counter,
+}
+
+impl Shared {
+    /// The partition's leader epoch, if this broker is its leader.
+    pub fn leader_epoch(&self, at: TopicIdPartition) -> Option<LeaderEpoch> {
+        let state = self.replicas.partition_state(at)?;
+        (state.role == ReplicaRole::Leader).then_some(state.leader_epoch)
+    }
+}
+
+/// What a new [`Driver`] knows about retry backoffs that began before it was loaded. Their deadlines are not stored.
+#[derive(Default)]
+pub(super) enum PreviousBackoffs {
+    /// All backoffs restart.
+    #[default]
+    Unknown,
+    /// The deadlines are copied from the previous driver.
+    Of(Arc<Driver>),
+    /// The previous driver was evicted after all backoffs had ended.
+    Ended,
 }
 
 /// A share-partition on its leader, for one leader epoch. The driver runs the state machine that tracks the group's
@@ -78,6 +98,10 @@ struct BeforeChange {
 }
 
 impl Inner {
+    fn has_work_in_progress(&self) -> bool {
+        self.kept.is_writing() || self.kept.machine().is_held() || self.kept.machine().dead_letters().is_some()
+    }
+
     fn wake_members(&mut self) {
         std::mem::take(&mut self.waiting).values().for_each(DataWaker::send);
     }
@@ -100,7 +124,7 @@ impl Driver {
         at: TopicIdPartition,
         leader_epoch: LeaderEpoch,
         terms: &ShareGroupSettings,
-        previous: &Mutex<Option<Arc<Driver>>>,
+        previous: &Mutex<PreviousBackoffs>,
     ) -> Result<Arc<Driver>, ErrorCode> {
         let key = Key { group: group.detached(), topic: at.topic_id.0, partition: at.partition };
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };
@@ -118,9 +142,15 @@ impl Driver {
         if let Some(change) = change {
             shared.states.ask(&Request { key: key.clone(), action: Action::Write(change) }, LOAD_TIMEOUT).await?;
         }
-        let previous = previous.lock().take();
-        let previous = previous.map(|previous| previous.inner.lock().kept.machine().clone());
-        kept.machine_mut().restart_backoffs(shared.clock.monotonic(), &terms.limits, previous.as_ref());
+        let previous = std::mem::take(&mut *previous.lock());
+        let now = shared.clock.monotonic();
+        match previous {
+            PreviousBackoffs::Unknown => kept.machine_mut().restart_backoffs(now, &terms.limits, None),
+            PreviousBackoffs::Of(driver) => {
+                kept.machine_mut().restart_backoffs(now, &terms.limits, Some(driver.inner.lock().kept.machine()));
+            }
+            PreviousBackoffs::Ended => {}
+        }
         let driver = Arc::new(Driver {
             shared: Arc::clone(shared),
             at,
@@ -261,13 +291,16 @@ impl Driver {
         inner.kept.machine().has_waits(&inner.limits)
     }
 
-    pub(super) fn waiting(self: &Arc<Self>) -> Option<WaitingSummary> {
-        let limits = self.inner.lock().limits;
+    /// Summarizes the waiting records, given the current settings. Returns `None` if the driver is obsolete, or if no
+    /// fetch has applied `rules` to the unfinished records yet.
+    pub(super) fn waiting(self: &Arc<Self>, limits: Limits, rules: DeliveryRules) -> Option<WaitingSummary> {
+        let limits = Limits { waiting: self.inner.lock().limits.waiting, ..limits };
         let summarize = |machine: &mut SharePartition, now| {
             machine.expire(now, &limits);
-            machine.waiting(now, self.shared.replicas.wall_time(), &limits)
+            let is_known = machine.rules() == rules || machine.start() == machine.end();
+            is_known.then(|| machine.waiting(now, self.shared.replicas.wall_time(), &limits))
         };
-        self.is_current().then(|| self.change(summarize).0)
+        self.is_current().then(|| self.change(summarize).0)?
     }
 
     /// Drops the state of records that were deleted from the log. Does nothing while the log start offset is
@@ -280,9 +313,9 @@ impl Driver {
 
     /// Asks the share coordinator whether the stored state was reset or deleted. If so, sets [`Progress::Lost`], so
     /// that the state is reloaded.
-    pub(super) async fn check_state_epoch(&self) {
+    pub(super) async fn check_state_epoch(&self, max_wait: Duration) {
         let request = Request { key: self.key.clone(), action: Action::Summarize };
-        if let Ok(stored) = self.shared.states.ask(&request, Duration::ZERO).await
+        if let Ok(stored) = self.shared.states.ask(&request, max_wait).await
             && stored.is_none_or(|stored| stored.state_epoch > self.inner.lock().kept.state_epoch())
         {
             self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
@@ -293,11 +326,14 @@ impl Driver {
     /// letters.
     pub fn is_busy(&self) -> bool {
         let inner = self.inner.lock();
+        inner.has_work_in_progress() || inner.kept.machine().has_waits(&inner.limits)
+    }
+
+    /// Whether the driver uses the budget for waiting records, and a new driver could rebuild all of its state.
+    pub(super) fn is_evictable(&self) -> bool {
+        let inner = self.inner.lock();
         let machine = inner.kept.machine();
-        inner.kept.is_writing()
-            || machine.is_held()
-            || machine.has_waits(&inner.limits)
-            || machine.dead_letters().is_some()
+        machine.passed_over_count(&inner.limits) > 0 && !machine.has_running_backoff() && !inner.has_work_in_progress()
     }
 
     /// Ends this driver, unless members still hold acquired records or state changes are not stored yet. Records that
@@ -356,8 +392,7 @@ impl Driver {
     }
 
     pub(super) fn is_leader(&self) -> bool {
-        let state = self.shared.replicas.partition_state(self.at);
-        state.is_some_and(|state| state.role == ReplicaRole::Leader && state.leader_epoch == self.leader_epoch)
+        self.shared.leader_epoch(self.at) == Some(self.leader_epoch)
     }
 }
 

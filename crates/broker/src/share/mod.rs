@@ -28,7 +28,7 @@ use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
-use raftsman_replica::{ReplicaManager, ReplicaRole, SystemClock};
+use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{Counter, ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
@@ -38,7 +38,7 @@ use crate::coordinator::ShareStateService;
 pub use connection::ShareConnection;
 pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
-use driver::Shared;
+use driver::{LOAD_TIMEOUT, PreviousBackoffs, Shared};
 pub use metrics::AcknowledgedRecords;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
@@ -50,6 +50,9 @@ pub(crate) use settings::ShareGroupSettings;
 
 /// A share partition is unloaded after this long without requests.
 const IDLE: Duration = Duration::from_secs(300);
+/// While the budget for waiting records is exhausted, a share partition that uses it is unloaded after this long without
+/// requests.
+const IDLE_WITHOUT_BUDGET: Duration = Duration::from_secs(30);
 
 /// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
@@ -76,8 +79,7 @@ struct Slot {
     leader_epoch: LeaderEpoch,
     used: Instant,
     driver: Arc<OnceCell<Arc<Driver>>>,
-    /// The share-partition's previous driver, kept until the new driver has copied its retry backoff deadlines.
-    previous: Arc<Mutex<Option<Arc<Driver>>>>,
+    previous: Arc<Mutex<PreviousBackoffs>>,
 }
 
 impl ShareService {
@@ -124,12 +126,32 @@ impl ShareService {
         at: TopicIdPartition,
         terms: &ShareGroupSettings,
     ) -> Result<Arc<Driver>, ErrorCode> {
-        let state = self.0.shared.replicas.partition_state(at).filter(|state| state.role == ReplicaRole::Leader);
-        let leader_epoch = state.ok_or(ErrorCode::NotLeaderOrFollower)?.leader_epoch;
+        let leader_epoch = self.0.shared.leader_epoch(at).ok_or(ErrorCode::NotLeaderOrFollower)?;
         let slot = self.slot(group, at, leader_epoch);
         let load = || Driver::load(&self.0.shared, group, at, leader_epoch, terms, &slot.previous);
         let driver = slot.driver.get_or_try_init(load).await?;
         Ok(Arc::clone(driver))
+    }
+
+    /// Loads a partition that a member has added to its session, or reloads it if the group's offsets were reset. A
+    /// driver can outlast a reset, because a hung member keeps its session after the group has removed the member.
+    ///
+    /// # Errors
+    /// As for [`partition`](Self::partition).
+    pub(crate) async fn refresh(
+        &self,
+        group: &Str,
+        at: TopicIdPartition,
+        settings: &ShareGroupSettings,
+    ) -> Result<(), ErrorCode> {
+        if let Some(driver) = self.loaded(group, at).filter(|driver| driver.is_usable() && driver.is_leader()) {
+            driver.check_state_epoch(LOAD_TIMEOUT).await;
+        }
+        self.partition(group, at, settings).await.map(drop)
+    }
+
+    fn loaded(&self, group: &Str, at: TopicIdPartition) -> Option<Arc<Driver>> {
+        self.0.slots.lock().by_group.get(group)?.get(&at)?.driver.get().cloned()
     }
 
     fn slot(&self, group: &Str, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Slot {
@@ -147,7 +169,7 @@ impl ShareService {
         let replaced = slots.by_group.entry(group.detached()).or_default().insert(at, slot.clone());
         if let Some(driver) = replaced.as_ref().and_then(|replaced| replaced.driver.get()) {
             driver.wake_members();
-            *slot.previous.lock() = Some(Arc::clone(driver));
+            *slot.previous.lock() = PreviousBackoffs::Of(Arc::clone(driver));
         }
         slot
     }
@@ -163,7 +185,6 @@ impl ShareService {
         principal: &Principal,
         (group, member): (&Str, &Str),
         epoch: i32,
-        limits: Limits,
     ) -> Result<SharedPartitions, ErrorCode> {
         let member = Member { group: group.detached(), member: member.detached() };
         if epoch == FIRST {
@@ -174,7 +195,7 @@ impl ShareService {
             self.drop_idle_drivers(&member.group);
         }
         let (id, partitions) =
-            self.0.sessions.advance(&member, principal, epoch, limits, |partitions| Arc::clone(partitions))?;
+            self.0.sessions.advance(&member, principal, epoch, |partitions| Arc::clone(partitions))?;
         connection.remember(self, member, id);
         Ok(partitions)
     }
@@ -182,17 +203,21 @@ impl ShareService {
     /// Ends a member's session and releases its acquired records without a backoff.
     pub(crate) fn end(&self, group: &Str, member: &Str) {
         let member = Member { group: group.detached(), member: member.detached() };
-        if let Some(limits) = self.0.sessions.remove(&member, None) {
-            self.release(&member, &limits.without_backoff());
+        if self.0.sessions.remove(&member, None) {
+            self.release(&member, &self.limits(group).without_backoff());
         }
     }
 
     /// Ends session `id` and releases the member's records, for example because the connection closed. Does nothing if
     /// the member has since started a newer session.
     fn abort(&self, member: &Member, id: u64) {
-        if let Some(limits) = self.0.sessions.remove(member, Some(id)) {
-            self.release(member, &limits);
+        if self.0.sessions.remove(member, Some(id)) {
+            self.release(member, &self.limits(&member.group));
         }
+    }
+
+    fn limits(&self, group: &str) -> Limits {
+        ShareGroupSettings::of(&self.0.shared.dead_letters.peers.image(), &self.0.config, group).limits
     }
 
     fn release(&self, member: &Member, limits: &Limits) {
@@ -216,21 +241,46 @@ impl ShareService {
             return;
         }
         if let Some(own) = self.0.slots.lock().by_group.get_mut(group) {
-            own.retain(|_, slot| slot.driver.get().is_some_and(|driver| !driver.end_if_idle() || driver.has_waits()));
+            own.retain(|_, slot| match slot.driver.get() {
+                Some(driver) => !driver.end_if_idle() || driver.has_waits(),
+                None => slot.is_evicted(),
+            });
         }
     }
 }
 
+impl Slot {
+    fn is_evicted(&self) -> bool {
+        matches!(*self.previous.lock(), PreviousBackoffs::Ended)
+    }
+}
+
 impl Slots {
+    /// Frees the budget for waiting records that idle drivers use. The next driver reads these records from the log
+    /// again. The slots stay, so that it does not restart backoffs that have ended.
+    fn evict_idle(&mut self, now: Instant) {
+        let slots = self.by_group.values_mut().flat_map(HashMap::values_mut);
+        for slot in slots.filter(|slot| now.duration_since(slot.used) >= IDLE_WITHOUT_BUDGET) {
+            if let Some(driver) = slot.driver.get().filter(|driver| driver.is_evictable()) {
+                driver.wake_members();
+                slot.driver = Arc::default();
+                *slot.previous.lock() = PreviousBackoffs::Ended;
+            }
+        }
+    }
+
     /// Unloads the drivers whose leader epoch or state is obsolete. Also unloads drivers that have no unfinished work
     /// and got no request for [`IDLE`].
-    fn sweep(&mut self, now: Instant) {
-        let is_needed = |slot: &Slot| {
+    fn sweep(&mut self, now: Instant, shared: &Shared) {
+        let is_needed = |at, slot: &Slot| {
             let is_used = now.duration_since(slot.used) < IDLE;
-            slot.driver.get().map_or(is_used, |driver| driver.is_current() && (is_used || driver.is_busy()))
+            match slot.driver.get() {
+                Some(driver) => driver.is_current() && (is_used || driver.is_busy()),
+                None => is_used || slot.is_evicted() && shared.leader_epoch(at) == Some(slot.leader_epoch),
+            }
         };
         self.by_group.retain(|_, own| {
-            for (_, slot) in own.extract_if(|_, slot| !is_needed(slot)) {
+            for (_, slot) in own.extract_if(|at, slot| !is_needed(*at, slot)) {
                 if let Some(driver) = slot.driver.get() {
                     driver.wake_members();
                 }

@@ -1,7 +1,6 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use raftsman_coordinator::share_partition::Limits;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, Principal};
 
@@ -38,9 +37,6 @@ struct Session<P> {
     /// The session epoch that the member's next request must have.
     epoch: i32,
     partitions: P,
-    /// The group's limits as of the member's last request. They are needed to release the member's acquired records
-    /// when the session ends.
-    limits: Limits,
 }
 
 impl<P: Default> Sessions<P> {
@@ -57,7 +53,6 @@ impl<P: Default> Sessions<P> {
         member: &Member,
         principal: &Principal,
         epoch: i32,
-        limits: Limits,
         with: impl FnOnce(&mut P) -> T,
     ) -> Result<(u64, T), ErrorCode> {
         let mut all = self.all.lock();
@@ -69,8 +64,7 @@ impl<P: Default> Sessions<P> {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             all.last_id += 1;
-            let session =
-                Session { id: all.last_id, owner: principal.clone(), epoch: FIRST, partitions: P::default(), limits };
+            let session = Session { id: all.last_id, owner: principal.clone(), epoch: FIRST, partitions: P::default() };
             if all.by_member.insert(member.clone(), session).is_none() {
                 *all.counts.entry(member.group.clone()).or_default() += 1;
             }
@@ -80,7 +74,6 @@ impl<P: Default> Sessions<P> {
             return Err(ErrorCode::InvalidShareSessionEpoch);
         }
         session.epoch = if epoch == i32::MAX { FIRST + 1 } else { epoch + 1 };
-        session.limits = limits;
         Ok((session.id, with(&mut session.partitions)))
     }
 
@@ -89,13 +82,12 @@ impl<P: Default> Sessions<P> {
         self.all.lock().by_member.get(member).filter(|session| session.owner == *principal).map(|session| session.id)
     }
 
-    /// Ends the member's session, and returns the group's [`Limits`] that the session stored. Returns `None` if the
-    /// member has no session, or if `id` is given and is not the session's ID.
-    pub fn remove(&self, member: &Member, id: Option<u64>) -> Option<Limits> {
+    /// Ends the member's session. Returns false if the member has none, or if `id` is given and is not the session's ID.
+    pub fn remove(&self, member: &Member, id: Option<u64>) -> bool {
         let mut all = self.all.lock();
-        let session = all.by_member.get(member)?;
+        let Some(session) = all.by_member.get(member) else { return false };
         if id.is_some_and(|id| id != session.id) {
-            return None;
+            return false;
         }
         match all.counts.get_mut(&member.group) {
             Some(count) if *count > 1 => *count -= 1,
@@ -104,7 +96,7 @@ impl<P: Default> Sessions<P> {
         let session = all.by_member.remove(member);
         // Unlock before `session` is dropped, because dropping its partitions takes the locks of their replicas.
         drop(all);
-        session.map(|session| session.limits)
+        session.is_some()
     }
 
     /// Whether any member of the group has a session.
@@ -115,28 +107,24 @@ impl<P: Default> Sessions<P> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]
     fn a_session_knows_its_next_request() {
         let sessions = Sessions::<u32>::new(2);
-        let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 10, ..Limits::DEFAULT };
         let member = |name: &'static str| Member { group: "g".into(), member: name.into() };
         let count = |requests: &mut u32| std::mem::replace(requests, *requests + 1);
-        let ask = |name, epoch| {
-            sessions.advance(&member(name), &Principal::Node, epoch, limits, count).map(|(_, before)| before)
-        };
+        let ask =
+            |name, epoch| sessions.advance(&member(name), &Principal::Node, epoch, count).map(|(_, before)| before);
         assert_eq!(ask("a", 1), Err(ErrorCode::ShareSessionNotFound));
         assert_eq!((ask("a", FIRST), ask("b", FIRST)), (Ok(0), Ok(0)));
         assert_eq!(ask("c", FIRST), Err(ErrorCode::ShareSessionLimitReached));
         assert_eq!(ask("a", 1), Ok(1));
         assert_eq!(ask("a", 1), Err(ErrorCode::InvalidShareSessionEpoch));
-        assert_eq!(sessions.remove(&member("a"), Some(7)), None);
+        assert!(!sessions.remove(&member("a"), Some(7)));
         for name in ["a", "b"] {
             assert!(sessions.has(&"g".into()));
-            assert_eq!(sessions.remove(&member(name), None), Some(limits));
+            assert!(sessions.remove(&member(name), None));
         }
         assert!(!sessions.has(&"g".into()));
     }

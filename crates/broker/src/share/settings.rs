@@ -29,6 +29,8 @@ impl ShareGroupSettings {
         let duration = |setting: Setting<i32, OfGroup>| {
             setting.set_in(own).map(|ms: i32| Duration::from_millis(ms.unsigned_abs().into()))
         };
+        let backoff = duration(group::SHARE_RETRY_BACKOFF_MS).unwrap_or(Limits::DEFAULT.backoff);
+        let max_backoff = duration(group::SHARE_RETRY_BACKOFF_MAX_MS);
         ShareGroupSettings {
             limits: Limits {
                 lock: config.record_lock.of_group(image, group, group::SHARE_RECORD_LOCK_DURATION_MS),
@@ -36,8 +38,9 @@ impl ShareGroupSettings {
                 records: config.record_locks.of(group::SHARE_PARTITION_MAX_RECORD_LOCKS.set_in(own)),
                 keeps_dead_letters: dead_letter_topic.is_some_and(|name| !name.is_empty()),
                 waiting: waiting.map_or(Limits::DEFAULT.waiting, i64::from),
-                backoff: duration(group::SHARE_RETRY_BACKOFF_MS).unwrap_or(Limits::DEFAULT.backoff),
-                max_backoff: duration(group::SHARE_RETRY_BACKOFF_MAX_MS).unwrap_or(Limits::DEFAULT.max_backoff),
+                // An explicit maximum also limits the first wait, as in KIP-580. The default maximum does not.
+                backoff: backoff.min(max_backoff.unwrap_or(backoff)),
+                max_backoff: max_backoff.unwrap_or(Limits::DEFAULT.max_backoff),
             },
             isolation: match group::SHARE_ISOLATION_LEVEL.set_in(own) {
                 Some(level) if level.eq_ignore_ascii_case("read_committed") => Isolation::ReadCommitted,
@@ -51,9 +54,13 @@ impl ShareGroupSettings {
 
     /// Returns the delivery delay and per-key ordering that apply to a group in a topic. Call this for each read, so
     /// that a long-polling fetch does not use outdated settings.
-    pub fn rules(image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
+    pub fn rules(&self, image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
         let delay_ms = image.topic(topic).and_then(|topic| image.delivery_delay_ms(topic));
-        DeliveryRules { delay_ms, is_ordered: is_ordered(image.group_setting(group, group::SHARE_DELIVERY_ORDER)) }
+        DeliveryRules {
+            delay_ms,
+            is_ordered: is_ordered(image.group_setting(group, group::SHARE_DELIVERY_ORDER)),
+            is_read_committed: self.isolation == Isolation::ReadCommitted,
+        }
     }
 }
 

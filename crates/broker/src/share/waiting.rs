@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_protocol::Str;
 use raftsman_types::TopicIdPartition;
@@ -17,6 +18,7 @@ const MAX_WAITING_PER_BROKER: i64 = 250_000;
 /// [`MAX_WAITING_PER_BROKER`].
 const MIN_WAITING_PER_PARTITION: i64 = 100;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const MAX_CONCURRENT_CHECKS: usize = 64;
 
 /// A share partition's usage of the broker-wide budget for waiting records. The usage is released on drop.
 pub(super) struct WaitingBudget {
@@ -52,15 +54,20 @@ impl ShareService {
     /// Summarizes a share partition's waiting records. Returns `None` unless this broker leads and has loaded the
     /// partition.
     pub fn waiting(&self, group: &Str, at: TopicIdPartition) -> Option<WaitingSummary> {
-        let driver = Arc::clone(self.0.slots.lock().by_group.get(group)?.get(&at)?.driver.get()?);
-        driver.waiting()
+        self.summarize(&self.loaded(group, at)?)
+    }
+
+    fn summarize(&self, driver: &Arc<Driver>) -> Option<WaitingSummary> {
+        let image = self.0.shared.dead_letters.peers.image();
+        let settings = ShareGroupSettings::of(&image, &self.0.config, &driver.key.group);
+        driver.waiting(settings.limits, settings.rules(&image, &driver.key.group, driver.at.topic_id))
     }
 
     /// Summarizes the waiting records by group and partition. Includes each loaded share partition that has waiting
     /// records, or has settings that can hold records back.
     pub fn all_waiting(&self) -> Vec<(Str, TopicIdPartition, WaitingSummary)> {
         let drivers = self.drivers().into_iter().filter(|driver| driver.may_wait());
-        drivers.filter_map(|driver| Some((driver.key.group.clone(), driver.at, driver.waiting()?))).collect()
+        drivers.filter_map(|driver| Some((driver.key.group.clone(), driver.at, self.summarize(&driver)?))).collect()
     }
 
     /// The number of records that were deleted from the log while they were waiting.
@@ -73,16 +80,33 @@ impl ShareService {
     /// partitions. This work cannot be left to fetches: no fetch reads a share partition that has no members or is at
     /// its limit of waiting records.
     pub(crate) async fn check(&self, now: Instant) {
-        for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {
-            let image = self.0.shared.dead_letters.peers.image();
-            let limits = ShareGroupSettings::of(&image, &self.0.config, &driver.key.group).limits;
-            driver.change(|machine, now| machine.shorten_backoffs(now, &limits));
-            driver.trim_to_log().await;
-            if !self.0.sessions.has(&driver.key.group) {
-                driver.check_state_epoch().await;
-            }
+        let mut drivers = self.drivers();
+        drivers.retain(|driver| driver.has_waits());
+        stream::iter(drivers).for_each_concurrent(MAX_CONCURRENT_CHECKS, |driver| self.check_driver(driver)).await;
+        let mut slots = self.0.slots.lock();
+        slots.sweep(now, &self.0.shared);
+        if self.is_budget_exhausted() {
+            slots.evict_idle(now);
         }
-        self.0.slots.lock().sweep(now);
+    }
+
+    async fn check_driver(&self, driver: Arc<Driver>) {
+        let limits = self.limits(&driver.key.group);
+        driver.change(|machine, now| {
+            machine.expire(now, &limits);
+            machine.shorten_backoffs(now, &limits);
+        });
+        driver.trim_to_log().await;
+        driver.check_state_epoch(Duration::ZERO).await;
+    }
+
+    fn is_budget_exhausted(&self) -> bool {
+        self.0.shared.waiting_total.load(Ordering::Relaxed) >= MAX_WAITING_PER_BROKER
+    }
+
+    #[cfg(test)]
+    pub(crate) fn exhaust_budget(&self) {
+        self.0.shared.waiting_total.fetch_add(MAX_WAITING_PER_BROKER, Ordering::Relaxed);
     }
 
     fn drivers(&self) -> Vec<Arc<Driver>> {
@@ -92,10 +116,19 @@ impl ShareService {
 }
 
 pub(super) async fn check_periodically(service: Weak<Inner>) {
+    let mut was_exhausted = false;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(service) = service.upgrade() else { return };
-        ShareService(service).check(Instant::now()).await;
+        let Some(service) = service.upgrade().map(ShareService) else { return };
+        service.check(Instant::now()).await;
+        let is_exhausted = service.is_budget_exhausted();
+        if is_exhausted && !was_exhausted {
+            tracing::warn!(
+                limit = MAX_WAITING_PER_BROKER,
+                "the broker's limit of waiting records is reached, so share groups can receive due records late; add brokers, or lower share.partition.max.waiting.records for the groups with the most waiting records"
+            );
+        }
+        was_exhausted = is_exhausted;
     }
 }
 

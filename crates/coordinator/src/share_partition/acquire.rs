@@ -175,7 +175,7 @@ impl SharePartition {
     ) {
         let first = first.max(self.end);
         let remaining = if request.is_strict { request.max_records - taken.count } else { i64::MAX };
-        let last = last.min(first.saturating_add(remaining - 1));
+        let last = last.min(first.saturating_add(remaining - 1)).min(self.last_trackable_offset());
         if taken.left.is_none() && first == self.end && first <= last && self.capacity(limits) > 0 {
             self.end = last + 1;
             taken.add(Acquired { first, last, deliveries: 1 }, request.batch_size);

@@ -24,7 +24,7 @@ impl SharePartition {
 
     /// Restarts each backoff that has more time left than `limits` allow, so that a lowered setting takes effect.
     pub fn shorten_backoffs(&mut self, now: MonotonicTime, limits: &Limits) {
-        if self.spans.count(Kind::Backoff) == 0 {
+        if !self.has_running_backoff() {
             return;
         }
         self.transition(self.start, self.end - 1, &|span| {

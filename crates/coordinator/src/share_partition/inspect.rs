@@ -18,6 +18,8 @@ pub struct DeliveryRules {
     pub delay_ms: Option<i64>,
     /// Whether the group's `share.delivery.order` is `key`.
     pub is_ordered: bool,
+    /// Whether the group skips aborted records, which then neither wait nor block a key.
+    pub is_read_committed: bool,
 }
 
 impl DeliveryRules {
@@ -113,7 +115,12 @@ impl SharePartition {
             }
             if first <= records.last {
                 self.finish_unseen(self.inspected, first - 1);
-                self.admit(InspectedRecords { first, ..*records });
+                let last = records.last.min(self.last_trackable_offset());
+                self.admit(InspectedRecords { first, last, ..*records });
+                if last < records.last {
+                    end = last + 1;
+                    break;
+                }
             }
         }
         self.finish_unseen(self.inspected, end - 1);

@@ -227,15 +227,26 @@ impl SharePartition {
     /// Drops the delivery state of the records below the new log start offset.
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
-            let waiting = self.waiting_count();
+            self.extend_to(log_start - 1);
+            let before = self.possibly_waiting_count();
             self.spans.clear(self.start, log_start - 1);
-            self.removed += waiting.abs_diff(self.waiting_count());
+            self.removed += before.abs_diff(self.possibly_waiting_count());
             self.record_change(ChangedRange { first: self.start, last: log_start - 1, is_finished: true });
             self.start = log_start;
             self.log_start = log_start;
-            self.end = self.end.max(log_start);
             self.advance();
         }
+    }
+
+    /// The number of waiting records. With a delay or key order, it includes the available records, because the leader
+    /// may not have read their due times and keys yet.
+    fn possibly_waiting_count(&self) -> i64 {
+        self.waiting_count() + if self.rules.needs_inspection() { self.spans.count(Kind::Available) } else { 0 }
+    }
+
+    /// The last offset that fits within [`MAX_UNFINISHED`]. A large batch may exceed the other limits, but not this one.
+    fn last_trackable_offset(&self) -> Offset {
+        self.end + (MAX_UNFINISHED - self.unfinished_count()).max(0) - 1
     }
 
     /// How many more records the leader may read beyond `end` without exceeding the limits.

@@ -28,6 +28,7 @@ pub struct WaitingSummary {
     /// the log for deliverable records.
     pub is_limit_reached: bool,
     /// The number of waiting records that were deleted from the log since the leader loaded the share partition.
+    /// With a delay or key order, all deleted offsets count unless they were acquired or finished.
     pub removed: u64,
 }
 
@@ -91,6 +92,10 @@ impl SharePartition {
     /// backoff.
     pub fn has_waits(&self, limits: &Limits) -> bool {
         self.waiting_count() > 0 || !limits.backoff.is_zero() && self.spans.count(Kind::Available) > 0
+    }
+
+    pub fn has_running_backoff(&self) -> bool {
+        self.spans.count(Kind::Backoff) > 0
     }
 
     /// See [`WaitingSummary::removed`].

@@ -86,8 +86,7 @@ async fn fetch(
         // A new session needs `__share_group_state` to exist, because its acknowledgements are stored there.
         internal_topics::create_share_state_topic(ctx).await;
     }
-    let session =
-        ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, settings.limits)?;
+    let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch)?;
     let (named, mut results) = named_partitions(ctx, request);
     let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
     // With `share.delivery.order=key`, wait for the acknowledgements to be stored before reading, because the next
@@ -191,7 +190,7 @@ async fn load(
     partitions: &[TopicIdPartition],
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
     let each = stream::iter(partitions.to_vec())
-        .map(|at| async move { ctx.state.share.partition(group, at, settings).await.err().map(|error| (at, error)) });
+        .map(|at| async move { ctx.state.share.refresh(group, at, settings).await.err().map(|error| (at, error)) });
     let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
     failed.into_iter().flatten().collect_map()
 }
@@ -293,7 +292,7 @@ impl Fetch<'_> {
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
         let driver = self.ctx.state.share.partition(self.group, at, self.settings).await?;
-        let rules = ShareGroupSettings::rules(&self.ctx.state.metadata.load(), self.group, at.topic_id);
+        let rules = self.settings.rules(&self.ctx.state.metadata.load(), self.group, at.topic_id);
         let quotas = &self.ctx.quotas;
         let fetch =
             PartitionFetch { settings: self.settings, rules, request: acquire, max_bytes, response_bytes, quotas };

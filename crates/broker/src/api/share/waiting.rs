@@ -20,9 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Whether records can be held back: the group has a retry backoff or key order, or the topic has a delivery delay.
 pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> bool {
     let image = ctx.state.metadata.load();
-    let rules = ShareGroupSettings::rules(&image, group_id, at.topic_id);
-    let limits = ShareGroupSettings::of(&image, &ctx.state.config.share, group_id).limits;
-    rules.delay_ms.is_some() || rules.is_ordered || !limits.backoff.is_zero()
+    let settings = ShareGroupSettings::of(&image, &ctx.state.config.share, group_id);
+    settings.rules(&image, group_id, at.topic_id).needs_inspection() || !settings.limits.backoff.is_zero()
 }
 
 /// Describes the group's waiting records in a partition. Returns `None` unless this broker leads the partition and has

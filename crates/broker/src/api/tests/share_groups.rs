@@ -276,6 +276,12 @@ fn waiting(sole: &SoleBroker) -> Option<WaitingSummary> {
     sole.broker.state.share.waiting(&GROUP.into(), AT)
 }
 
+async fn reset_offset(sole: &SoleBroker, start: i64) {
+    let key = Key { group: GROUP.into(), topic: AT.topic_id.0, partition: 0 };
+    let reset = Request { key, action: Action::Initialize { state_epoch: 1, start } };
+    sole.broker.state.share_states.ask(&reset, Duration::from_secs(60)).await.unwrap();
+}
+
 async fn leader_with(setting: &str, value: &str) -> SoleBroker {
     let mut sole = leader().await;
     sole.set_of(ConfigResource::group(GROUP), &[(setting, value)]);
@@ -314,9 +320,7 @@ async fn a_backoff_follows_a_lost_connection_and_outlasts_the_idle_sweep_but_not
     share.check(Instant::now() + Duration::from_secs(3_600)).await;
     assert_eq!(waiting(&sole).unwrap().backoff, 2);
 
-    let key = Key { group: GROUP.into(), topic: AT.topic_id.0, partition: 0 };
-    let reset = Request { key, action: Action::Initialize { state_epoch: 1, start: 2 } };
-    sole.broker.state.share_states.ask(&reset, Duration::from_secs(60)).await.unwrap();
+    reset_offset(&sole, 2).await;
     share.check(Instant::now()).await;
     assert_eq!(waiting(&sole), None);
     assert_eq!(acquired(fetch(&sole, "m3", 0).await), [(2, 2, 1)]);
@@ -332,5 +336,49 @@ async fn delayed_records_wait_until_the_delay_is_removed() {
     }
     assert_eq!(waiting(&sole).unwrap().delayed, 4);
     sole.set(&[("delivery.delay.ms", "-1")]);
+    assert_eq!(waiting(&sole), None, "the old delay is not reported");
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 3, 1)]);
+}
+
+#[tokio::test]
+async fn a_reset_takes_effect_although_a_hung_member_keeps_its_session() {
+    let sole = leader().await;
+    while acquired(fetch(&sole, "hung", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "hung", 1, 0, &[ACCEPT; 3]).await, ErrorCode::None);
+    reset_offset(&sole, 1).await;
+    assert_eq!(acquired(fetch(&sole, "new", 0).await), [(1, 2, 1)]);
+}
+
+#[tokio::test]
+async fn a_lost_connection_releases_records_under_the_current_settings() {
+    let mut sole = leader_with("share.delivery.count.limit", "2").await;
+    while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "m1", 1, 0, &[RELEASE; 3]).await, ErrorCode::None);
+    assert_eq!(acquired(fetch(&sole, "m1", 2).await), [(0, 2, 2)]);
+    sole.set_of(ConfigResource::group(GROUP), &[("share.delivery.count.limit", "10")]);
+    sole.broker.reconnect(Instant::now());
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 2, 3)]);
+}
+
+#[tokio::test]
+async fn an_idle_group_frees_an_exhausted_budget_and_does_not_repeat_its_backoff() {
+    let mut sole = leader_with("share.delivery.order", "key").await;
+    let share = sole.broker.state.share.clone();
+    let later = Instant::now() + Duration::from_secs(3_600);
+    sole.set_of(ConfigResource::group(GROUP), &[("share.retry.backoff.ms", "600000")]);
+    while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "m1", -1, 0, &[RELEASE]).await, ErrorCode::None);
+    share.exhaust_budget();
+    share.check(later).await;
+    assert_eq!(waiting(&sole).unwrap().backoff, 1, "a running backoff keeps the partition loaded");
+
+    sole.set_of(ConfigResource::group(GROUP), &[("share.retry.backoff.max.ms", "0")]);
+    share.check(Instant::now()).await;
+    assert_eq!(waiting(&sole).map(|waiting| (waiting.backoff, waiting.blocked)), Some((0, 2)));
+    share.check(later).await;
+    assert_eq!(waiting(&sole), None);
+
+    sole.set_of(ConfigResource::group(GROUP), &[("share.retry.backoff.max.ms", "600000")]);
+    share.check(later).await;
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 0, 2)]);
 }

@@ -7,8 +7,8 @@ use crate::runtime::{Machine, Record as _};
 use crate::share_state::tests::write;
 use crate::share_state::{Action, Record, ShareState, State, Value};
 
-const DELAYED: DeliveryRules = DeliveryRules { delay_ms: Some(0), is_ordered: false };
-const ORDERED: DeliveryRules = DeliveryRules { delay_ms: None, is_ordered: true };
+const DELAYED: DeliveryRules = DeliveryRules { delay_ms: Some(0), is_ordered: false, is_read_committed: false };
+const ORDERED: DeliveryRules = DeliveryRules { delay_ms: None, is_ordered: true, ..DELAYED };
 const HOUR_MS: i64 = 3_600_000;
 const NONE: [Offset; 0] = [];
 
@@ -254,6 +254,49 @@ fn a_stuck_key_stops_at_the_limit_and_is_reported() {
     queue.machine().trim(4);
     queue.store();
     assert_eq!((queue.poll(), queue.waiting().removed), (vec![4, 7], 2));
+}
+
+#[test]
+fn removed_records_are_counted_although_the_new_leader_has_not_read_them() {
+    for (rules, removed) in [(DELAYED, 3), (DeliveryRules::default(), 0)] {
+        let mut queue = Queue::new(Limits::DEFAULT, rules, [HOUR_MS, 0, HOUR_MS, HOUR_MS].map(|ms| (ms, None)));
+        assert!(queue.poll().contains(&1));
+        queue.acknowledge("a", &[1], Accept);
+        queue.store();
+        queue.fail_over();
+        queue.machine().trim(4);
+        assert_eq!(queue.waiting().removed, removed);
+    }
+}
+
+#[test]
+fn a_huge_batch_is_delivered_in_parts_whose_state_fits_into_one_record() {
+    const LAST: Offset = MAX_UNFINISHED + 999;
+    for rules in [DELAYED, DeliveryRules::default()] {
+        let mut queue = Queue::new(Limits::DEFAULT, rules, []);
+        let request = AcquireRequest { member: &"a".into(), max_records: 500, is_strict: false, batch_size: 500 };
+        for (first, last) in [(0, MAX_UNFINISHED - 1), (MAX_UNFINISHED, LAST)] {
+            if rules.needs_inspection() {
+                let records = vec![InspectedRecords { first: 0, last: LAST, timestamp: 0, key: None }];
+                queue.machine().inspect(&Limits::DEFAULT, &Inspection { from: first, end: LAST + 1, records });
+            }
+            let acquired = queue.machine().acquire(at(0), &Limits::DEFAULT, request, first, &found(&[(0, LAST)]));
+            assert_eq!(acquired, [Acquired { first, last, deliveries: 1 }]);
+            queue.acknowledge("a", &Vec::from_iter(first..=last), Accept);
+        }
+    }
+}
+
+#[test]
+fn an_aborted_record_frees_its_key_when_the_group_switches_to_read_committed() {
+    let rules = DeliveryRules { is_ordered: true, ..DELAYED };
+    let mut queue = Queue::new(Limits::DEFAULT, rules, [(HOUR_MS, Some(1)), (0, Some(1))]);
+    assert_eq!(queue.poll(), NONE);
+    queue.rules.is_read_committed = true;
+    queue.log.remove(0);
+    assert_eq!(queue.poll(), NONE);
+    queue.store();
+    assert_eq!(queue.poll(), [1]);
 }
 
 #[test]

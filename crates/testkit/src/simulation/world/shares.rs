@@ -22,7 +22,7 @@ impl World {
     /// The two lowest bits of the seed select order by key and a delay.
     pub(super) fn delivery_rules(&self) -> DeliveryRules {
         let seed = self.scenario.seed;
-        DeliveryRules { is_ordered: seed & 1 != 0, delay_ms: (seed & 2 != 0).then_some(DELAY_MS) }
+        DeliveryRules { is_ordered: seed & 1 != 0, delay_ms: (seed & 2 != 0).then_some(DELAY_MS), ..Default::default() }
     }
 
     /// One topic for each share group, and the share coordinator's. Empty without share groups.

@@ -23,7 +23,7 @@ const TRIES: usize = 10;
 /// A share group's state in a partition that this broker leads, for one leader epoch.
 pub(super) struct LedPartition {
     origin: ShareLeader,
-    limits: Limits,
+    pub(super) limits: Limits,
     stage: LeadingStage,
 }
 

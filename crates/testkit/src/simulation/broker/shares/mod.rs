@@ -94,7 +94,7 @@ impl BrokerProcess {
             partitions.rotate_left(first);
             partitions.clone()
         };
-        match self.shares.sessions.advance(&member, &Principal::anonymous(), request.epoch, request.limits, in_turn) {
+        match self.shares.sessions.advance(&member, &Principal::anonymous(), request.epoch, in_turn) {
             Err(error) => self.respond_to_share(connection, correlation, Err(error), env),
             Ok((id, partitions)) => {
                 let sessions = self.shares.connections.entry(connection).or_default();
@@ -132,8 +132,11 @@ impl BrokerProcess {
     }
 
     fn end_share_session(&mut self, member: &Member, id: Option<u64>, env: &mut Environment) {
-        let Some(limits) = self.shares.sessions.remove(member, id) else { return };
+        if !self.shares.sessions.remove(member, id) {
+            return;
+        }
         for number in self.shares.numbers_of(&member.group) {
+            let Some(&LedPartition { limits, .. }) = self.shares.led.get(&number) else { continue };
             self.release(number, &member.member, &limits, env);
         }
     }
