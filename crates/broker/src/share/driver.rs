@@ -319,6 +319,7 @@ impl Driver {
             && stored.is_none_or(|stored| stored.state_epoch > self.inner.lock().kept.state_epoch())
         {
             self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
+            self.wake_members();
         }
     }
 
@@ -336,11 +337,15 @@ impl Driver {
         machine.passed_over_count(&inner.limits) > 0 && !machine.has_running_backoff() && !inner.has_work_in_progress()
     }
 
-    /// Ends this driver, unless members still hold acquired records or state changes are not stored yet. Records that
-    /// await the dead-letter topic are left to the share-partition's next driver. Returns whether the driver has ended.
+    /// Ends this driver, unless members hold or are acquiring records, or state changes are not stored yet. Records
+    /// that await the dead-letter topic are left to the next driver. Returns whether the driver has ended.
     pub fn end_if_idle(&self) -> bool {
+        let turn = self.fetching.try_lock();
         let mut inner = self.inner.lock();
-        inner.has_ended |= !inner.kept.is_writing() && !inner.kept.machine().is_held();
+        inner.has_ended |= turn.is_ok() && !inner.kept.is_writing() && !inner.kept.machine().is_held();
+        if inner.has_ended {
+            inner.wake_members();
+        }
         inner.has_ended
     }
 
@@ -358,7 +363,11 @@ impl Driver {
             match self.shared.states.ask(&request, self.shared.write_timeout).await {
                 Ok(_) => {
                     self.confirm(changes);
-                    self.progress.send_replace(Progress::Stored(changes));
+                    self.progress.send_modify(|progress| {
+                        if let Progress::Stored(stored) = progress {
+                            *stored = changes;
+                        }
+                    });
                 }
                 // The outcome is unknown, so the changes are written again.
                 Err(error) if is_temporary(error) && self.is_leader() => {

@@ -53,6 +53,8 @@ const IDLE: Duration = Duration::from_secs(300);
 /// While the budget for waiting records is exhausted, a share partition that uses it is unloaded after this long without
 /// requests.
 const IDLE_WITHOUT_BUDGET: Duration = Duration::from_secs(30);
+/// The [`Slot`] of an evicted driver is removed after this long without requests, since its group may have been deleted.
+const IDLE_AFTER_EVICTION: Duration = Duration::from_hours(48);
 
 /// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
@@ -134,7 +136,7 @@ impl ShareService {
     }
 
     /// Loads a partition that a member has added to its session, or reloads it if the group's offsets were reset. A
-    /// driver can outlast a reset, because a hung member keeps its session after the group has removed the member.
+    /// driver can outlast a reset, because a member can leave the group without closing its session.
     ///
     /// # Errors
     /// As for [`partition`](Self::partition).
@@ -187,15 +189,15 @@ impl ShareService {
         epoch: i32,
     ) -> Result<SharedPartitions, ErrorCode> {
         let member = Member { group: group.detached(), member: member.detached() };
-        if epoch == FIRST {
-            // The member starts a new session, so end its old session and release the records that it still holds.
-            if let Some(id) = self.0.sessions.id_of(&member, principal) {
-                self.abort(&member, id);
-            }
-            self.drop_idle_drivers(&member.group);
+        // If the member starts a new session, end its old session and release the records that it still holds.
+        if epoch == FIRST
+            && let Some(id) = self.0.sessions.id_of(&member, principal)
+        {
+            self.abort(&member, id);
         }
         let (id, partitions) =
             self.0.sessions.advance(&member, principal, epoch, |partitions| Arc::clone(partitions))?;
+        self.record_request(group, Instant::now());
         connection.remember(self, member, id);
         Ok(partitions)
     }
@@ -232,26 +234,20 @@ impl ShareService {
         own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
-    /// Unloads a group's idle share partitions (drivers) if the group has no share sessions. An administrator may reset
-    /// the offsets of such a group, so the next fetch must reload the state. A driver that holds records back for later
-    /// delivery (`has_waits`) is ended but stays in its [`Slot`], so that the next driver can copy its backoff
-    /// deadlines.
-    fn drop_idle_drivers(&self, group: &Str) {
-        if self.0.sessions.has(group) {
+    /// Records a request, and unloads the group's idle drivers if the group may have been empty since its previous
+    /// request, because an administrator may then have reset its offsets. That includes a group that has been silent: a
+    /// hung member keeps its share session after the group coordinator has removed the member.
+    ///
+    /// A driver that holds records back for later delivery (`has_waits`) is ended but stays in its [`Slot`], so that
+    /// the next driver can copy its backoff deadlines.
+    pub(crate) fn record_request(&self, group: &Str, now: Instant) {
+        let max_silence = Duration::from_millis(self.0.config.groups.session_timeout.min_ms / 2);
+        if self.0.sessions.record_request(group, now).is_some_and(|last| now.duration_since(last) < max_silence) {
             return;
         }
         if let Some(own) = self.0.slots.lock().by_group.get_mut(group) {
-            own.retain(|_, slot| match slot.driver.get() {
-                Some(driver) => !driver.end_if_idle() || driver.has_waits(),
-                None => slot.is_evicted(),
-            });
+            own.retain(|_, slot| slot.driver.get().is_none_or(|driver| !driver.end_if_idle() || driver.has_waits()));
         }
-    }
-}
-
-impl Slot {
-    fn is_evicted(&self) -> bool {
-        matches!(*self.previous.lock(), PreviousBackoffs::Ended)
     }
 }
 
@@ -271,16 +267,19 @@ impl Slots {
 
     /// Unloads the drivers whose leader epoch or state is obsolete. Also unloads drivers that have no unfinished work
     /// and got no request for [`IDLE`].
-    fn sweep(&mut self, now: Instant, shared: &Shared) {
-        let is_needed = |at, slot: &Slot| {
+    fn sweep(&mut self, now: Instant) {
+        let is_needed = |slot: &Slot| {
             let is_used = now.duration_since(slot.used) < IDLE;
             match slot.driver.get() {
                 Some(driver) => driver.is_current() && (is_used || driver.is_busy()),
-                None => is_used || slot.is_evicted() && shared.leader_epoch(at) == Some(slot.leader_epoch),
+                None if matches!(*slot.previous.lock(), PreviousBackoffs::Ended) => {
+                    now.duration_since(slot.used) < IDLE_AFTER_EVICTION
+                }
+                None => is_used,
             }
         };
         self.by_group.retain(|_, own| {
-            for (_, slot) in own.extract_if(|at, slot| !is_needed(*at, slot)) {
+            for (_, slot) in own.extract_if(|_, slot| !is_needed(slot)) {
                 if let Some(driver) = slot.driver.get() {
                     driver.wake_members();
                 }

@@ -182,6 +182,10 @@ impl Driver {
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         let turn = self.fetching.lock().await;
         let limits = self.watch(fetch.request.member, news, fetch.settings.limits);
+        if !self.is_usable() {
+            // The next call gets the driver that replaces this one.
+            return Ok((AcquiredBatches::default(), Some(Duration::ZERO)));
+        }
         for _ in 0..MAX_READ_ATTEMPTS {
             // If `read_ahead` fails, return its error only once there is nothing left to acquire. The records before
             // the failing offset are delivered first.

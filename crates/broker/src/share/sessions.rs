@@ -1,4 +1,5 @@
 use std::collections::HashMap;
+use std::time::Instant;
 
 use parking_lot::Mutex;
 use raftsman_protocol::Str;
@@ -25,9 +26,15 @@ pub struct Sessions<P> {
 #[derive(Default)]
 struct AllSessions<P> {
     by_member: HashMap<Member, Session<P>>,
-    /// The number of sessions per group. Groups without sessions have no entry.
-    counts: HashMap<Str, usize>,
+    /// Groups without sessions have no entry.
+    groups: HashMap<Str, GroupActivity>,
     last_id: u64,
+}
+
+#[derive(Default)]
+struct GroupActivity {
+    sessions: usize,
+    last_request: Option<Instant>,
 }
 
 struct Session<P> {
@@ -66,7 +73,7 @@ impl<P: Default> Sessions<P> {
             all.last_id += 1;
             let session = Session { id: all.last_id, owner: principal.clone(), epoch: FIRST, partitions: P::default() };
             if all.by_member.insert(member.clone(), session).is_none() {
-                *all.counts.entry(member.group.clone()).or_default() += 1;
+                all.groups.entry(member.group.clone()).or_default().sessions += 1;
             }
         }
         let session = all.by_member.get_mut(member).ok_or(ErrorCode::ShareSessionNotFound)?;
@@ -89,9 +96,9 @@ impl<P: Default> Sessions<P> {
         if id.is_some_and(|id| id != session.id) {
             return false;
         }
-        match all.counts.get_mut(&member.group) {
-            Some(count) if *count > 1 => *count -= 1,
-            _ => drop(all.counts.remove(&member.group)),
+        match all.groups.get_mut(&member.group) {
+            Some(group) if group.sessions > 1 => group.sessions -= 1,
+            _ => drop(all.groups.remove(&member.group)),
         }
         let session = all.by_member.remove(member);
         // Unlock before `session` is dropped, because dropping its partitions takes the locks of their replicas.
@@ -99,9 +106,15 @@ impl<P: Default> Sessions<P> {
         session.is_some()
     }
 
+    /// Records the time of a request, and returns that of the group's previous request. Returns `None` if the group has
+    /// been without sessions since then.
+    pub fn record_request(&self, group: &Str, now: Instant) -> Option<Instant> {
+        self.all.lock().groups.get_mut(group)?.last_request.replace(now)
+    }
+
     /// Whether any member of the group has a session.
     pub fn has(&self, group: &Str) -> bool {
-        self.all.lock().counts.contains_key(group)
+        self.all.lock().groups.contains_key(group)
     }
 }
 

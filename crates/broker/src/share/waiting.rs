@@ -76,15 +76,15 @@ impl ShareService {
     }
 
     /// Runs the periodic cleanup. Drops the waiting records that were made obsolete by retention, an offset reset or
-    /// the group's deletion. Shortens running backoffs if the group's backoff setting was lowered. Unloads idle share
-    /// partitions. This work cannot be left to fetches: no fetch reads a share partition that has no members or is at
-    /// its limit of waiting records.
+    /// the group's deletion. Shortens running backoffs if the group's backoff setting was lowered. Expires locks, and
+    /// unloads idle share partitions. This work cannot be left to fetches: no fetch reads a share partition that has no
+    /// members or is at its limit of waiting records.
     pub(crate) async fn check(&self, now: Instant) {
         let mut drivers = self.drivers();
-        drivers.retain(|driver| driver.has_waits());
+        drivers.retain(|driver| driver.is_busy());
         stream::iter(drivers).for_each_concurrent(MAX_CONCURRENT_CHECKS, |driver| self.check_driver(driver)).await;
         let mut slots = self.0.slots.lock();
-        slots.sweep(now, &self.0.shared);
+        slots.sweep(now);
         if self.is_budget_exhausted() {
             slots.evict_idle(now);
         }
@@ -96,8 +96,10 @@ impl ShareService {
             machine.expire(now, &limits);
             machine.shorten_backoffs(now, &limits);
         });
-        driver.trim_to_log().await;
-        driver.check_state_epoch(Duration::ZERO).await;
+        if driver.has_waits() {
+            driver.trim_to_log().await;
+            driver.check_state_epoch(Duration::ZERO).await;
+        }
     }
 
     fn is_budget_exhausted(&self) -> bool {

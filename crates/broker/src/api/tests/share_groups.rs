@@ -350,6 +350,19 @@ async fn a_reset_takes_effect_although_a_hung_member_keeps_its_session() {
 }
 
 #[tokio::test]
+async fn a_silent_member_resumes_from_the_stored_offset_even_if_the_state_epoch_was_reused() {
+    let sole = leader().await;
+    while acquired(fetch(&sole, "m0", 0).await).is_empty() {}
+    reset_offset(&sole, 0).await;
+    assert_eq!(acquired(fetch(&sole, "hung", 0).await), [(0, 2, 1)]);
+    assert_eq!(acknowledge(&sole, "hung", 1, 0, &[ACCEPT; 3]).await, ErrorCode::None);
+    assert_eq!(acquired(fetch(&sole, "hung", 2).await), []);
+    sole.broker.state.share.record_request(&GROUP.into(), Instant::now() - Duration::from_secs(45));
+    reset_offset(&sole, 1).await;
+    assert_eq!(acquired(fetch(&sole, "hung", 3).await), [(1, 2, 1)]);
+}
+
+#[tokio::test]
 async fn a_lost_connection_releases_records_under_the_current_settings() {
     let mut sole = leader_with("share.delivery.count.limit", "2").await;
     while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
