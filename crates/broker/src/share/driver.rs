@@ -1,6 +1,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -75,6 +75,9 @@ pub(crate) struct Driver {
     pub(super) fetching: tokio::sync::Mutex<()>,
     inner: Mutex<Inner>,
     progress: watch::Sender<Progress>,
+    /// Whether the next write must first check for an offset reset. Set whenever the state may change although the group
+    /// has no members. The coordinator cannot fence such a write if the group was deleted and its state epoch reused.
+    pub(super) may_be_reset: AtomicBool,
 }
 
 struct Inner {
@@ -166,6 +169,7 @@ impl Driver {
                 budget: WaitingBudget::new(&shared.waiting_total),
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
+            may_be_reset: AtomicBool::new(false),
         });
         // The previous leader may have left records that still have to be written to the dead-letter topic. `react`
         // starts that write and runs after every change, so apply an empty change.
@@ -241,6 +245,7 @@ impl Driver {
     /// Releases the records of a member whose session has ended.
     pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits) {
         self.inner.lock().waiting.remove(member);
+        self.may_be_reset.store(true, Ordering::Relaxed);
         self.change(|machine, now| machine.release(now, member, limits));
     }
 
@@ -313,10 +318,11 @@ impl Driver {
 
     /// Asks the share coordinator whether the stored state was reset or deleted. If so, sets [`Progress::Lost`], so
     /// that the state is reloaded.
-    pub(super) async fn check_state_epoch(&self, max_wait: Duration) {
+    pub(super) async fn check_for_reset(&self, max_wait: Duration) {
         let request = Request { key: self.key.clone(), action: Action::Summarize };
+        let confirmed = self.inner.lock().kept.confirmed();
         if let Ok(stored) = self.shared.states.ask(&request, max_wait).await
-            && stored.is_none_or(|stored| stored.state_epoch > self.inner.lock().kept.state_epoch())
+            && stored.is_none_or(|stored| self.inner.lock().kept.was_reset(confirmed, &stored))
         {
             self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
             self.wake_members();
@@ -360,6 +366,12 @@ impl Driver {
 
     async fn store_changes(self: Arc<Self>) {
         while let Some((changes, request)) = self.next_write() {
+            if self.may_be_reset.swap(false, Ordering::Relaxed) {
+                Box::pin(self.check_for_reset(self.shared.write_timeout)).await;
+            }
+            if self.is_lost() {
+                return;
+            }
             match self.shared.states.ask(&request, self.shared.write_timeout).await {
                 Ok(_) => {
                     self.confirm(changes);

@@ -147,7 +147,7 @@ impl ShareService {
         settings: &ShareGroupSettings,
     ) -> Result<(), ErrorCode> {
         if let Some(driver) = self.loaded(group, at).filter(|driver| driver.is_usable() && driver.is_leader()) {
-            driver.check_state_epoch(LOAD_TIMEOUT).await;
+            driver.check_for_reset(LOAD_TIMEOUT).await;
         }
         self.partition(group, at, settings).await.map(drop)
     }

@@ -92,13 +92,14 @@ impl ShareService {
 
     async fn check_driver(&self, driver: Arc<Driver>) {
         let limits = self.limits(&driver.key.group);
+        driver.may_be_reset.store(true, Ordering::Relaxed);
         driver.change(|machine, now| {
             machine.expire(now, &limits);
             machine.shorten_backoffs(now, &limits);
         });
         if driver.has_waits() {
             driver.trim_to_log().await;
-            driver.check_state_epoch(Duration::ZERO).await;
+            driver.check_for_reset(Duration::ZERO).await;
         }
     }
 

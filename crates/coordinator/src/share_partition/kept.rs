@@ -13,6 +13,22 @@ pub struct KeptPartition {
     /// The value of `machine.changes()` up to which the share coordinator has persisted the state.
     stored: u64,
     is_writing: bool,
+    confirmed: StoredPosition,
+    /// The position of the last write, which may not be confirmed yet.
+    sent: StoredPosition,
+}
+
+/// How far a stored state has advanced. Only an offset reset or the state's deletion lowers it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StoredPosition {
+    start: Offset,
+    has_finished_records: bool,
+}
+
+impl StoredPosition {
+    fn new(start: Offset, finished_count: i32) -> StoredPosition {
+        StoredPosition { start, has_finished_records: finished_count > 0 }
+    }
 }
 
 impl KeptPartition {
@@ -40,7 +56,16 @@ impl KeptPartition {
         let state_epoch = stored.state_epoch;
         let (finished_count, batches) = if lacks_any { (-1, there) } else { (0, Vec::new()) };
         let change = Change { state_epoch, leader_epoch, start, finished_count, batches };
-        let kept = KeptPartition { machine, state_epoch, leader_epoch, stored: 0, is_writing: false };
+        let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count });
+        let kept = KeptPartition {
+            machine,
+            state_epoch,
+            leader_epoch,
+            stored: 0,
+            is_writing: false,
+            confirmed,
+            sent: confirmed,
+        };
         Ok((kept, (lacks_any || stored.start != start).then_some(change)))
     }
 
@@ -80,12 +105,14 @@ impl KeptPartition {
             finished_count: self.machine.finished_count(),
             batches: self.unstored_batches(),
         };
+        self.sent = StoredPosition::new(change.start, change.finished_count);
         self.is_writing.then_some((changes, change))
     }
 
     /// Records that a write has succeeded. `changes` is the change count that [`next_write`](Self::next_write) returned
     /// for that write.
     pub fn written(&mut self, changes: u64) {
+        self.confirmed = self.sent;
         while self.stored < changes
             && let Some(range) = self.machine.unstored.pop_front()
         {
@@ -96,8 +123,16 @@ impl KeptPartition {
         }
     }
 
-    pub fn state_epoch(&self) -> i32 {
-        self.state_epoch
+    pub fn confirmed(&self) -> StoredPosition {
+        self.confirmed
+    }
+
+    /// Whether the coordinator's state shows an offset reset. `confirmed` must be from before `stored` was requested.
+    /// Comparing state epochs is not enough, because they restart when a group is deleted.
+    pub fn was_reset(&self, confirmed: StoredPosition, stored: &Stored) -> bool {
+        stored.state_epoch != self.state_epoch
+            || stored.start > self.machine.start()
+            || StoredPosition::new(stored.start, stored.finished_count) < confirmed
     }
 
     pub fn has_stored(&self, change: u64) -> bool {

@@ -41,7 +41,7 @@ use backoff::released;
 pub use dead_letters::DeadLetters;
 use dead_letters::given_up;
 pub use inspect::{DeliveryRules, InspectedRecords, Inspection};
-pub use kept::KeptPartition;
+pub use kept::{KeptPartition, StoredPosition};
 use keys::KeyQueues;
 use spans::{Kind, Span, Spans, Status};
 pub use waiting::{Readiness, WaitingSummary};

@@ -363,6 +363,18 @@ async fn a_silent_member_resumes_from_the_stored_offset_even_if_the_state_epoch_
 }
 
 #[tokio::test]
+async fn a_late_acknowledgement_does_not_overwrite_a_reset_that_reused_the_state_epoch() {
+    let sole = leader().await;
+    reset_offset(&sole, 0).await;
+    assert_eq!(acquired(fetch(&sole, "hung", 0).await), [(0, 2, 1)]);
+    assert_eq!(acknowledge(&sole, "hung", 1, 0, &[ACCEPT; 2]).await, ErrorCode::None);
+    sole.broker.state.share.check(Instant::now()).await;
+    reset_offset(&sole, 0).await;
+    assert_eq!(acknowledge(&sole, "hung", 2, 2, &[ACCEPT]).await, ErrorCode::FencedStateEpoch);
+    assert_eq!(acquired(fetch(&sole, "new", 0).await), [(0, 2, 1)]);
+}
+
+#[tokio::test]
 async fn a_lost_connection_releases_records_under_the_current_settings() {
     let mut sole = leader_with("share.delivery.count.limit", "2").await;
     while acquired(fetch(&sole, "m1", 0).await).is_empty() {}

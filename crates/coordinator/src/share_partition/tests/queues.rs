@@ -71,13 +71,19 @@ impl Queue {
     /// Persists the leader's pending changes in the share coordinator. Returns the records that the coordinator wrote.
     fn store(&mut self) -> Vec<Record> {
         let Some((changes, change)) = self.kept.next_write() else { return Vec::new() };
+        assert!(!self.was_reset());
         let records = write(&mut self.coordinator, Action::Write(change));
+        assert!(!self.was_reset());
         for record in &records {
             self.compacted.retain(|old| std::mem::discriminant(&old.value) != std::mem::discriminant(&record.value));
             self.compacted.push(record.clone());
         }
         self.kept.written(changes);
         records
+    }
+
+    fn was_reset(&self) -> bool {
+        self.kept.was_reset(self.kept.confirmed(), self.coordinator.values().next().unwrap())
     }
 
     /// Simulates a failover of both the share coordinator and the partition leader, which reload from the compacted
@@ -297,6 +303,20 @@ fn an_aborted_record_frees_its_key_when_the_group_switches_to_read_committed() {
     assert_eq!(queue.poll(), NONE);
     queue.store();
     assert_eq!(queue.poll(), [1]);
+}
+
+#[test]
+fn a_reset_is_detected_even_if_it_reuses_the_state_epoch() {
+    for start in 0..3 {
+        let mut queue = Queue::new(Limits::DEFAULT, DeliveryRules::default(), [(0, None); 3]);
+        assert_eq!(queue.poll(), [0, 1, 2]);
+        queue.acknowledge("a", &[0, 2], Accept);
+        queue.store();
+        assert!(!queue.was_reset());
+        write(&mut queue.coordinator, Action::Delete);
+        write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start });
+        assert!(queue.was_reset(), "{start}");
+    }
 }
 
 #[test]
