@@ -299,6 +299,10 @@ impl<L: Leader> Round<'_, L> {
         if let Some((name, page)) = manifest.fold_retired(|| self.new_name(log.end)) {
             self.put(&manifest_object(&name), vec![page.encode()]).await?;
         }
+        // The time spent on reading and writing pages must not shorten the delay of newly retired objects.
+        for retired in manifest.retired.iter_mut().filter(|retired| retired.unused_since == 0) {
+            retired.at_ms = retired.at_ms.max(self.retirement_time().0);
+        }
         let name = self.new_name(log.end);
         self.put(&manifest_object(&name), vec![manifest.encode()]).await?;
         let mut next = manifest.summary(&name, log.clone());

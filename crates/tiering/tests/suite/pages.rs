@@ -107,3 +107,16 @@ fn only_orphans_of_this_epoch_and_earlier_ones_are_deleted() {
     leader.run(&mut copier);
     assert_eq!(&keys(&leader) - &named(&leader, &leader.remote()), others.into());
 }
+
+#[test]
+fn a_slow_upload_of_a_page_does_not_shorten_the_delay_of_retired_pieces() {
+    let leader = ListLeader::default();
+    let mut copier = leader.copier(1);
+    leader.after(&mut copier, |state| state.end = 100).unwrap();
+    leader.state.lock().during_put = Some(|state| state.now_ms += DELAY_MS);
+    leader.after(&mut copier, |state| state.retention_ms = Some(1)).unwrap();
+    leader.run(&mut copier);
+    assert_eq!((leader.remote().start, leader.keys(".log").len()), (100, 100));
+    leader.after(&mut copier, |_| ()).unwrap();
+    assert_eq!(leader.keys(".log").len(), 0);
+}
