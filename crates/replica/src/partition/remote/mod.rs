@@ -248,10 +248,11 @@ impl ReplicaState {
 
     /// Whether the local log continues the remote log: it reaches the remote log's end, and both logs have the same
     /// leader epoch for the last remote record. The epochs are not compared if that record is already deleted locally.
+    /// A crash before the log start offset is checkpointed brings such a record back, but without its epoch.
     fn continues(&self, remote: &RemoteLog) -> bool {
         let is_comparable = remote.bytes > 0 && remote.end > self.log.log_start_offset();
         remote.next_offset() <= self.log.log_end_offset()
-            && (!is_comparable || self.epoch_before(remote.end) == remote.last_epoch)
+            && (!is_comparable || self.log.epoch_of(remote.end - 1).is_none_or(|epoch| epoch == remote.last_epoch))
     }
 
     /// The leader epoch in which this replica may change the remote log. `None` unless the replica is online, and

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use raftsman_log::sim::MemoryFs;
-use raftsman_metadata::RecoveryState;
+use raftsman_metadata::{MetadataRecord, RecoveryState, RemoteLog, RemoteLogUse};
 use raftsman_types::{BrokerId, TopicPartition};
 
 use super::{AT, TIERED, Tiering, await_condition};
@@ -114,4 +114,25 @@ fn nothing_expires_before_a_restarted_broker_knows_its_topics_settings() {
     let manager = tiering.open(1).manager;
     manager.partition(AT).unwrap().apply_retention();
     assert_eq!(manager.partition_state(AT).map(|state| (state.log_start_offset, state.high_watermark)), Some((0, 1)));
+}
+
+#[test]
+fn an_unclean_leader_keeps_its_log_if_the_epoch_of_the_last_remote_record_is_unknown() {
+    let mut tiering = Tiering::start(1, &TIERED[..2]);
+    tiering.disable_rolling_by_age();
+    tiering.write(&[1]);
+    tiering.write(&[2]);
+    let last_epoch = tiering.state(1).leader_epoch;
+    tiering.stop(1);
+    // The state after a crash: the epochs start at a new log start offset, which was not checkpointed yet.
+    std::fs::write(tiering.path(1).join("orders-0/leader-epoch-checkpoint"), format!("0\n1\n{last_epoch} 1\n"))
+        .unwrap();
+    let log = RemoteLog { usage: RemoteLogUse::Tiered, end: 1, bytes: 1, last_epoch, ..tiering.remote() };
+    let record = MetadataRecord::SetRemoteLog { at: AT, log: Some(Arc::new(log)) };
+    tiering.controller.change(|image| image.replay_record(&record));
+    tiering.elect(1, &[1]);
+    tiering.controller.change_partition(|partition| partition.recovery_state = RecoveryState::Recovering);
+    tiering.boot(1);
+    tiering.write(&[3]);
+    assert_eq!(tiering.state(1).log_end_offset, 3);
 }
