@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use raftsman_controller::decide::{
     AlterPartition, AssignDirectories, BrokerReference, DirectoryAssignment, PartitionIsr, RegisterBroker, Reply,
-    Request,
+    ReportRemovals, Request,
 };
 use raftsman_controller::heartbeat::{Delays, Heartbeat};
 use raftsman_metadata::{Listener, features};
@@ -243,6 +243,16 @@ impl BrokerProcess {
             session.pending.push_back(now);
             heartbeat.logs = self.replicas.manager().take_log_reports();
             env.send(session.connection, me, Frame::Heartbeat(heartbeat));
+        }
+        self.report_lost_replicas(env);
+    }
+
+    /// Reports missing replicas of deleted topics. A failed report is repeated with the next heartbeat.
+    fn report_lost_replicas(&mut self, env: &mut Environment) {
+        let lost = self.replicas.manager().lost_replicas();
+        if !lost.is_empty() {
+            let report = ReportRemovals { sender: self.sender(), lost, emptied: Vec::new() };
+            self.ask(Request::ReportRemovals(report), AskPurpose::Ignored, (ISR_TIMEOUT, false), env);
         }
     }
 
