@@ -16,11 +16,14 @@ const SIGNS: [&str; 7] = [
     " Aborted  ",
     " Segmentation fault  ",
 ];
+/// sled panics on some corrupt files. The controller catches that, and handles it like other corruption.
+const CORRUPT_STORE: &str = "it ends only opening the metadata store";
 const LINES_SHOWN: usize = 12;
 
 /// The lines of a process's output from its first crash on.
 pub fn crash_in(output: &str) -> Option<String> {
-    let lines = output.lines().skip_while(|line| !SIGNS.iter().any(|sign| line.contains(sign)));
+    let lines = output.lines().filter(|line| !line.contains(CORRUPT_STORE));
+    let lines = lines.skip_while(|line| !SIGNS.iter().any(|sign| line.contains(sign)));
     let lines: Vec<&str> = lines.take(LINES_SHOWN).collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
