@@ -97,6 +97,9 @@ impl World {
     /// Restarts a broker on another disk. Half of the time, all other nodes restart too, so that an
     /// election has to choose among the returning replicas.
     fn restart_on(&mut self, id: i32, disk: MemoryFs, rollback: Rollback) {
+        // A detectable loss in one replica does not reveal an unrepaired silent loss in another.
+        let has_silent_loss = self.wiped.contains(&id) && self.observer.rollbacks.get(&id) == Some(&Rollback::Silent);
+        let rollback = if has_silent_loss { Rollback::Silent } else { rollback };
         self.wipe(id);
         disk.disarm();
         if let Some(node) = self.nodes.get_mut(&id) {
