@@ -317,16 +317,22 @@ impl Driver {
     }
 
     /// Asks the share coordinator whether the stored state was reset or deleted. If so, sets [`Progress::Lost`], so
-    /// that the state is reloaded.
-    pub(super) async fn check_for_reset(&self, max_wait: Duration) {
+    /// that the state is reloaded. If the request fails, returns its error, and the next write repeats the check.
+    pub(super) async fn check_for_reset(&self, max_wait: Duration) -> Option<ErrorCode> {
         let request = Request { key: self.key.clone(), action: Action::Summarize };
         let confirmed = self.inner.lock().kept.confirmed();
-        if let Ok(stored) = self.shared.states.ask(&request, max_wait).await
-            && stored.is_none_or(|stored| self.inner.lock().kept.was_reset(confirmed, &stored))
-        {
-            self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
-            self.wake_members();
+        match self.shared.states.ask(&request, max_wait).await {
+            Ok(Some(stored)) if !self.inner.lock().kept.was_reset(confirmed, &stored) => {}
+            Ok(_) => {
+                self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
+                self.wake_members();
+            }
+            Err(error) => {
+                self.may_be_reset.store(true, Ordering::Relaxed);
+                return Some(error);
+            }
         }
+        None
     }
 
     /// Whether the driver has unfinished work: acquired records, unstored changes, waiting records or unwritten dead
@@ -364,16 +370,23 @@ impl Driver {
         letters.map(|letters| (letters, inner.kept.machine().changes()))
     }
 
+    /// Sends one write, unless the offsets were reset or a required check for a reset fails.
+    async fn write_state(&self, request: &Request) -> Result<(), ErrorCode> {
+        if self.may_be_reset.swap(false, Ordering::Relaxed)
+            && let Some(error) = Box::pin(self.check_for_reset(self.shared.write_timeout)).await
+        {
+            return Err(error);
+        }
+        if let Progress::Lost(error) = *self.progress.borrow() {
+            return Err(error);
+        }
+        self.shared.states.ask(request, self.shared.write_timeout).await.map(drop)
+    }
+
     async fn store_changes(self: Arc<Self>) {
         while let Some((changes, request)) = self.next_write() {
-            if self.may_be_reset.swap(false, Ordering::Relaxed) {
-                Box::pin(self.check_for_reset(self.shared.write_timeout)).await;
-            }
-            if self.is_lost() {
-                return;
-            }
-            match self.shared.states.ask(&request, self.shared.write_timeout).await {
-                Ok(_) => {
+            match self.write_state(&request).await {
+                Ok(()) => {
                     self.confirm(changes);
                     self.progress.send_modify(|progress| {
                         if let Progress::Stored(stored) = progress {

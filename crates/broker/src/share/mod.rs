@@ -4,7 +4,7 @@
 //! reads the records, and persists every change through the share coordinator. A share session remembers a member's
 //! partitions between requests. When the member disconnects, the session ends and its records are released.
 //!
-//! There is no background timer per record. Instead, the next request detects expired locks, backoffs and delays.
+//! There is no timer per record. The next request or periodic check detects expired locks, backoffs and delays.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
 //! `session_partitions`, `settings`.
