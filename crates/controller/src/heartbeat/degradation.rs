@@ -136,9 +136,11 @@ impl Degradation {
         sender: BrokerReference,
         delays: Delays,
     ) -> Option<Vec<DegradationEffect>> {
-        if is_serving(image, sender) {
+        if is_registered(image, sender) {
+            // A pause that exceeds the session timeout is reported while the broker is fenced, and must count too.
+            let flush_ms = delays.flush_ms.filter(|_| image.is_active(sender.broker));
             let measurements = self.brokers.entry(sender).or_default();
-            for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, delays.flush_ms]) {
+            for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, flush_ms]) {
                 series.samples.extend(sample.filter(|_| series.samples.len() < MAX_SAMPLES));
             }
         }
@@ -160,13 +162,14 @@ impl Degradation {
         let threshold_ms =
             image.cluster_setting(BROKER_DEMOTION_THRESHOLD_MS).or_else(|| BROKER_DEMOTION_THRESHOLD_MS.value_in(file));
         let threshold_ms = threshold_ms.map_or(u32::MAX, i32::unsigned_abs);
-        self.brokers.retain(|broker, _| is_serving(image, *broker));
+        self.brokers.retain(|broker, _| is_registered(image, *broker));
         self.brokers.values_mut().flat_map(|it| &mut it.series).for_each(|series| series.close_round(now));
         let mut slow: Vec<(BrokerReference, Slowness)> = Vec::new();
         for broker in Vec::from_iter(self.brokers.keys().copied()) {
             let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, broker, resource, threshold_ms));
             slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
         }
+        slow.retain(|(broker, _)| image.is_active(broker.broker));
         let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
         slow.retain(|(broker, _)| !image.is_demoted(broker.broker));
         slow.stable_sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
@@ -201,7 +204,7 @@ impl Degradation {
         threshold_ms: u32,
     ) -> Option<Slowness> {
         let delay_ms = self.brokers.get(&broker)?.series[resource].current(now)?;
-        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker);
+        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker && image.is_active(peer.broker));
         let peers = Vec::from_iter(peers.filter_map(|(_, peer)| peer.series[resource].as_peer(now)));
         let has_peers = peers.len() >= MIN_PEERS;
         let peer_delay_ms = upper_median(peers).unwrap_or(0);
@@ -233,7 +236,7 @@ impl Degradation {
             .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());
         let mut effects = Vec::new();
         for (broker, measurements) in &mut self.brokers {
-            let Some(demotion) = image.demotions.get(&broker.broker) else {
+            let Some(demotion) = image.demotions.get(&broker.broker).filter(|_| image.is_active(broker.broker)) else {
                 measurements.quiet_since = None;
                 continue;
             };
@@ -256,8 +259,8 @@ impl Degradation {
     }
 }
 
-fn is_serving(image: &MetadataImage, broker: BrokerReference) -> bool {
-    image.is_active(broker.broker) && image.broker_epoch(broker.broker) == Some(broker.broker_epoch)
+fn is_registered(image: &MetadataImage, broker: BrokerReference) -> bool {
+    image.broker_epoch(broker.broker) == Some(broker.broker_epoch)
 }
 
 fn upper_median(mut values: Vec<u32>) -> Option<u32> {

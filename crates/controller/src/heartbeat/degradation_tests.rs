@@ -164,3 +164,18 @@ fn a_slow_broker_that_may_not_be_demoted_is_reported_once() {
     cluster.file.insert("broker.demotion.enable".to_owned(), "false".to_owned());
     assert_eq!(cluster.run(60, reports), ["10: restore 2", "11: tolerate 2: broker.demotion.enable is false"]);
 }
+
+#[test]
+fn a_broker_that_is_fenced_in_each_pause_is_demoted_and_stays_so() {
+    let mut cluster = Cluster::of(3);
+    let mut log = Vec::new();
+    // Broker 2 reports each pause just before it is unfenced, and is silent otherwise.
+    let reports: Reports =
+        |id, ms| when(id == 2, Delays { flush_ms: None, scheduling_ms: (ms % 2000 == 800).then_some(1700) });
+    for second in 0..40 {
+        let state = if second % 2 == 0 { BrokerState::Fenced } else { BrokerState::Unfenced };
+        cluster.image.brokers.insert(BrokerId(2), broker(2, 1, state));
+        log.extend(cluster.run(second + 1, reports));
+    }
+    assert_eq!(log, ["5: demote 2 cpu 10s"]);
+}
