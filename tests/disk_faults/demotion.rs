@@ -1,10 +1,12 @@
 //! One of three nodes is much slower than the others.
 
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::{ClusterOptions, CpuStarvation, Load, LoadOptions, ProcessCluster, WAIT_TIMEOUT, http};
 use raftsman_testkit::{wait_until, wait_until_some};
+use rustix::process::Signal;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
 
@@ -131,6 +133,47 @@ fn a_node_that_is_short_of_cpu_is_demoted() {
     loaded.wait_for_acks();
     drop(starvation);
     loaded.finish();
+}
+
+/// The pauses are too short for an election timeout. Without demotion, this is also the case of a dedicated controller.
+#[test]
+fn an_active_controller_that_is_short_of_cpu_is_replaced() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[("broker.demotion.enable", "false")]));
+    let tools = cluster.tools();
+    // On a loaded machine, an election timeout can come first.
+    wait_until("a handover", WAIT_TIMEOUT, || {
+        let Ok(slow) = tools.active_controller() else { return false };
+        let _starvation = CpuStarvation::begin(cluster.node(slow), Duration::from_millis(420));
+        wait_until("another active controller", WAIT_TIMEOUT, || tools.active_controller().is_ok_and(|id| id != slow));
+        cluster.nodes.iter().any(|node| node.output().contains(&format!("node {slow}, is short of CPU")))
+    });
+}
+
+#[test]
+fn a_paused_follower_does_not_depose_the_active_controller() {
+    const PAUSES: usize = 6;
+    // Without metadata changes, the follower's log stays complete, so it could win.
+    let settings = [("broker.demotion.enable", "false"), ("broker.session.timeout.ms", "10000")];
+    let activations = |cluster: &ProcessCluster| {
+        cluster.nodes.iter().flat_map(|node| node.lines_with(&["this controller is now active"])).count()
+    };
+    // A loaded machine can cause an election too, so one undisturbed series of pauses is enough. Each needs a new
+    // cluster, because openraft extends the timeout of a follower that has lost an election.
+    let is_undisturbed = (0..3).any(|_| {
+        let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
+        let tools = cluster.tools();
+        let active = wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok());
+        let before = activations(&cluster);
+        for _ in 0..PAUSES {
+            let follower = cluster.node(active % 3 + 1);
+            follower.signal(Signal::STOP);
+            sleep(Duration::from_secs(1));
+            follower.signal(Signal::CONT);
+            sleep(Duration::from_millis(200));
+        }
+        activations(&cluster) == before
+    });
+    assert!(is_undisturbed, "each series of pauses caused an election");
 }
 
 #[test]

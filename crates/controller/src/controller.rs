@@ -276,6 +276,7 @@ impl RaftThread {
         tasks.spawn(boxed(survey));
         tasks.spawn(boxed(quorum.clone().watch_leaders()));
         tasks.spawn(boxed(quorum.clone().watch_store()));
+        tasks.spawn(boxed(quorum.clone().watch_pauses()));
         let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);
         tasks.spawn(boxed(quorum.clone().send_heartbeats(heartbeat * 3 / 2)));
         tasks.spawn(boxed(quorum.clone().measure_distances()));

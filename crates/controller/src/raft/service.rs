@@ -1,7 +1,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt};
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::{AppendEntriesResponse, InstallSnapshotRequest};
 use raftsman_metadata::features;
@@ -94,11 +94,11 @@ fn stopped(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("Raft has stopped here: {error}"))
 }
 
-type IdleStream = Pin<Box<dyn Stream<Item = Result<pb::Standing, Status>> + Send>>;
+type StandingStream = Pin<Box<dyn Stream<Item = Result<pb::Standing, Status>> + Send>>;
 
 #[tonic::async_trait]
 impl raft_server::Raft for RaftService {
-    type StandStream = IdleStream;
+    type StandStream = StandingStream;
 
     async fn append_entries(
         &self,
@@ -169,10 +169,11 @@ impl raft_server::Raft for RaftService {
         }
     }
 
-    /// Opens an idle stream that stays open while this process runs. Followers use it to detect the leader's failure.
-    async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<IdleStream>, Status> {
+    /// Opens a stream that stays open while this process runs. Followers use it to detect the leader's failure.
+    async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<StandingStream>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
-        Ok(Response::new(Box::pin(stream::pending())))
+        let reports = self.quorum.starvation_reports().map(|()| Ok(pb::Standing { is_short_of_cpu: true }));
+        Ok(Response::new(Box::pin(reports)))
     }
 
     async fn log_position(

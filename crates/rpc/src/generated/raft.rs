@@ -180,7 +180,11 @@ pub struct StandRequest {
     pub envelope: ::core::option::Option<Envelope>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct Standing {}
+pub struct Standing {
+    /// The sender has been paused repeatedly. If it is the leader, its followers should replace it.
+    #[prost(bool, tag = "1")]
+    pub is_short_of_cpu: bool,
+}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LogPositionRequest {
     #[prost(message, optional, tag = "1")]

@@ -10,8 +10,8 @@
 //! repeats the election until there is a leader. If all voters repeated it, a voter with a shorter log and a higher id
 //! would keep overriding the best candidate.
 //!
-//! A leader whose node is demoted for being slow is replaced in the same way, because openraft cannot transfer
-//! leadership.
+//! A leader whose node is demoted for being slow, or that reports a shortage of CPU, is replaced in the same way,
+//! because openraft cannot transfer leadership.
 //!
 //! The timeouts here are for controllers that are close to each other. `with_distance` extends them for distant ones.
 
@@ -51,8 +51,8 @@ const REOPEN: Duration = Duration::from_millis(20);
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
-/// The minimum time between attempts to replace a Raft leader whose node has been demoted for being slow. Each attempt
-/// may leave the quorum briefly without a leader, so attempts must be rare.
+/// The minimum time between attempts to replace a slow Raft leader. Each attempt may leave the quorum briefly without a
+/// leader, so attempts must be rare.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The role of a surviving member while the leader is replaced.
@@ -66,8 +66,19 @@ enum Role {
     Watch,
 }
 
+/// Why a follower checks whether its leader must be replaced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Suspicion {
+    /// The stream to the leader has ended or cannot be opened, or another member reports the leader as dead.
+    Unreachable,
+    /// A different member responds at the leader's address.
+    OtherMember,
+    Demoted,
+    ShortOfCpu,
+}
+
 impl Quorum {
-    /// Monitors each successive leader, and starts an election if it dies or is demoted. Runs until Raft stops.
+    /// Monitors each successive leader, and starts an election if it dies or is slow. Runs until Raft stops.
     pub async fn watch_leaders(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut watched = None;
@@ -89,7 +100,7 @@ impl Quorum {
         Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
     }
 
-    /// Waits for a sign that `leader` is dead or demoted, such as a broken stream, and starts an election if that is
+    /// Waits for a sign that `leader` is dead or slow, such as a broken stream, and starts an election if that is
     /// confirmed. Also returns when the leader changes. Returns false only if Raft has stopped.
     async fn follow(
         &self,
@@ -99,24 +110,26 @@ impl Quorum {
         handover_at: &mut Instant,
     ) -> bool {
         let mut metrics = self.metrics();
-        let is_other_member = tokio::select! {
-            is_other_member = self.hold_stream(leader, node, watched) => is_other_member,
-            () = self.leader_suspected.notified() => false,
-            () = self.wait_until_handover_due(node, *handover_at) => false,
+        let suspicion = tokio::select! {
+            suspicion = self.hold_stream(leader, node, watched) => suspicion,
+            () = self.leader_suspected.notified() => Suspicion::Unreachable,
+            () = self.wait_until_handover_due(node, *handover_at) => Suspicion::Demoted,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
         // If this member was connected to the leader before, and a different Raft id now responds at the leader's
         // address, the leader's node has restarted with an empty disk. The old leader is then gone for good.
-        let is_gone = is_other_member && *watched == Some(leader);
+        let is_gone = suspicion == Suspicion::OtherMember && *watched == Some(leader);
+        let is_short_of_cpu = suspicion == Suspicion::ShortOfCpu;
         if is_gone || self.is_dead_everywhere(node).await {
             tracing::info!(
                 "the active controller, node {}, no longer accepts connections: electing another one",
                 node.node_id
             );
             self.replace(leader).await;
-        } else if Instant::now() >= *handover_at && self.should_take_over_from(node) {
+        } else if Instant::now() >= *handover_at && (is_short_of_cpu || self.should_take_over_from(node)) {
             if self.own_role(leader, self.with_distance(BEST_MEMBER_TIMEOUT)).await != Role::Watch {
-                tracing::info!("the active controller, node {}, is demoted: electing another one", node.node_id);
+                let cause = if is_short_of_cpu { "short of CPU" } else { "demoted" };
+                tracing::info!("the active controller, node {}, is {cause}: electing another one", node.node_id);
                 self.replace(leader).await;
             }
             *handover_at = Instant::now() + HANDOVER_INTERVAL;
@@ -150,26 +163,33 @@ impl Quorum {
         true
     }
 
-    /// Opens an idle stream to the leader, and waits until the stream ends or fails to open. Returns true if a
-    /// different member responds at the leader's address.
-    async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
+    /// Opens a stream to the leader, and waits until the stream ends or fails to open. Also returns if the leader
+    /// reports a shortage of CPU, unless this member is slow too.
+    async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> Suspicion {
         let address = self.address_book.address_of(node);
-        let Ok(mut client) = self.peers.client(&address) else { return false };
+        let Ok(mut client) = self.peers.client(&address) else { return Suspicion::Unreachable };
         let request = pb::StandRequest { envelope: Some(self.envelope(leader)) };
         match timeout(self.with_distance(OPEN_TIMEOUT), client.stand(request)).await {
             Ok(Ok(stream)) => {
                 *watched = Some(leader);
                 let mut stream = stream.into_inner();
-                while let Ok(Some(_)) = stream.message().await {}
-                false
+                while let Ok(Some(report)) = stream.message().await {
+                    if report.is_short_of_cpu && !self.starvation.has_recent_pause() && !self.is_demoted() {
+                        return Suspicion::ShortOfCpu;
+                    }
+                }
+                Suspicion::Unreachable
             }
             Ok(Err(status)) => {
                 self.address_book.mark_missed(node, &address);
-                status.code() == tonic::Code::FailedPrecondition
+                match status.code() {
+                    tonic::Code::FailedPrecondition => Suspicion::OtherMember,
+                    _ => Suspicion::Unreachable,
+                }
             }
             Err(_) => {
                 self.address_book.mark_missed(node, &address);
-                false
+                Suspicion::Unreachable
             }
         }
     }
@@ -328,9 +348,14 @@ impl Quorum {
         }
     }
 
+    /// Enables or disables the elections that Raft starts after its election timeout.
+    pub(super) fn update_election_timer(&self) {
+        self.raft.runtime_config().elect(self.may_campaign() && !self.starvation.defers_elections());
+    }
+
     /// If this controller loses its leadership and knows no other leader, starts an election immediately instead of
-    /// waiting for Raft's election timeout. A node that is demoted for being slow starts no such election, so that
-    /// another node wins.
+    /// waiting for Raft's election timeout. A node that is demoted or has just been paused starts no such election, so
+    /// that another node wins.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut led = false;
@@ -343,6 +368,7 @@ impl Quorum {
                 && matches!(state, ServerState::Follower | ServerState::Candidate)
                 && leader.is_none()
                 && !self.is_demoted()
+                && !self.starvation.defers_elections()
             {
                 self.elect().await;
             }

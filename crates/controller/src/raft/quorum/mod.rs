@@ -3,6 +3,7 @@
 //! `election` replaces a dead leader quickly. `distance` adapts the timeouts to controllers that are far apart, and
 //! `slow_voters` adapts them to slow disks. `description` queries the state of other controllers. `verification`
 //! detects a metadata directory that is outdated or a copy, using the rules in `history` and `participation`.
+//! `starvation` keeps a controller that is short of CPU from leading.
 
 pub(super) mod catch_up;
 pub(super) mod description;
@@ -14,6 +15,7 @@ pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
 mod slow_voters;
+mod starvation;
 mod state;
 mod verification;
 
@@ -35,6 +37,7 @@ use tokio::time::Instant;
 
 use self::catch_up::CatchUp;
 use self::slow_voters::SlowVoters;
+use self::starvation::Starvation;
 pub(crate) use self::state::QuorumState;
 use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
@@ -88,6 +91,7 @@ pub(crate) struct Quorum {
     /// The longest round trip to another controller.
     farthest: watch::Sender<Duration>,
     slow_voters: SlowVoters,
+    starvation: Starvation,
     /// The Raft vote (term and leader id) of the newest leader that has sent a request to this controller.
     announced_leader: watch::Sender<Option<Vote>>,
     /// The fatal error that stops this controller.
@@ -196,6 +200,7 @@ impl Quorum {
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),
             slow_voters: SlowVoters::default(),
+            starvation: Starvation::default(),
             announced_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),

@@ -76,9 +76,13 @@ impl Quorum {
         }
     }
 
+    pub(super) fn leader_heard_at(&self) -> Option<Instant> {
+        *self.verification.leader_heard.lock()
+    }
+
     /// Whether this controller leads, or has just heard from a leader.
     pub(in crate::raft) fn has_leader(&self) -> bool {
-        let heard = *self.verification.leader_heard.lock();
+        let heard = self.leader_heard_at();
         heard.is_some_and(|at| at.elapsed() < real(self.quorum_silence)) || self.state().leads_in_term.is_some()
     }
 
@@ -101,7 +105,7 @@ impl Quorum {
 
     fn set_participation(&self, next: Participation) {
         let before = self.verification.participation.send_replace(Some(next));
-        self.raft.runtime_config().elect(self.may_campaign());
+        self.update_election_timer();
         let path = self.address_book.metadata_dir().display();
         let index = |log_id: Option<LogId>| log_id.map_or(0, |log_id| log_id.index);
         match (before, next) {
