@@ -33,6 +33,8 @@ const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// few rounds without a flush, do not reset it.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
 const MAX_SAMPLES: usize = 64;
+/// A shorter scheduling delay is not the reason why a broker was fenced.
+const MIN_PAUSE_MS: u32 = 500;
 
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
 const MAX_QUIET_PERIOD_MS: u32 = 640_000;
@@ -78,6 +80,28 @@ struct Measurements {
     /// When the demoted broker's current period of normal operation began.
     quiet_since: Option<MonotonicTime>,
     is_tolerated: bool,
+    /// The time and length (ms) of the last pauses that the broker reported while fenced, latest first. They count
+    /// separately, because a broker sends no heartbeats during a pause, so medians hide even the longest pauses.
+    pauses: [Option<(MonotonicTime, u32)>; SLOW_ROUNDS as usize],
+}
+
+impl Measurements {
+    fn record_pause(&mut self, now: MonotonicTime, delay_ms: u32) {
+        if delay_ms >= MIN_PAUSE_MS {
+            self.pauses.rotate_right(1);
+            self.pauses[0] = Some((now, delay_ms));
+        }
+    }
+
+    fn is_normal(&self, now: MonotonicTime) -> bool {
+        self.series.iter().all(|series| series.slow_rounds == 0)
+            && self.pause_ms(self.pauses.len() - 1, now, MAX_STREAK_GAP).is_none()
+    }
+
+    /// Returns the length of the pause at `index`, if it ended at most `max_age` ago.
+    fn pause_ms(&self, index: usize, now: MonotonicTime, max_age: Duration) -> Option<u32> {
+        self.pauses[index].filter(|(at, _)| now.since(*at) <= max_age).map(|(_, delay_ms)| delay_ms)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -137,9 +161,11 @@ impl Degradation {
         delays: Delays,
     ) -> Option<Vec<DegradationEffect>> {
         if is_registered(image, sender) {
-            // A pause that exceeds the session timeout is reported while the broker is fenced, and must count too.
             let flush_ms = delays.flush_ms.filter(|_| image.is_active(sender.broker));
             let measurements = self.brokers.entry(sender).or_default();
+            if let Some(delay_ms) = delays.scheduling_ms.filter(|_| !image.is_active(sender.broker)) {
+                measurements.record_pause(now, delay_ms);
+            }
             for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, flush_ms]) {
                 series.samples.extend(sample.filter(|_| series.samples.len() < MAX_SAMPLES));
             }
@@ -167,7 +193,11 @@ impl Degradation {
         let mut slow: Vec<(BrokerReference, Slowness)> = Vec::new();
         for broker in Vec::from_iter(self.brokers.keys().copied()) {
             let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, broker, resource, threshold_ms));
-            slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
+            slow.extend(
+                cpu.or_else(|| self.compare_pauses(now, image, broker, threshold_ms))
+                    .or(disk)
+                    .map(|slowness| (broker, slowness)),
+            );
         }
         slow.retain(|(broker, _)| image.is_active(broker.broker));
         let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
@@ -188,7 +218,7 @@ impl Degradation {
             }
         }
         for measurements in self.brokers.values_mut() {
-            measurements.is_tolerated &= measurements.series.iter().any(|series| series.slow_rounds > 0);
+            measurements.is_tolerated &= !measurements.is_normal(now);
         }
         effects
     }
@@ -204,8 +234,7 @@ impl Degradation {
         threshold_ms: u32,
     ) -> Option<Slowness> {
         let delay_ms = self.brokers.get(&broker)?.series[resource].current(now)?;
-        let peers = self.brokers.iter().filter(|(peer, _)| **peer != broker && image.is_active(peer.broker));
-        let peers = Vec::from_iter(peers.filter_map(|(_, peer)| peer.series[resource].as_peer(now)));
+        let peers = Vec::from_iter(self.peers_of(image, broker).filter_map(|peer| peer.series[resource].as_peer(now)));
         let has_peers = peers.len() >= MIN_PEERS;
         let peer_delay_ms = upper_median(peers).unwrap_or(0);
         let exceeds = |least_ms: u32, factor: u32| delay_ms >= least_ms.max(peer_delay_ms.saturating_mul(factor));
@@ -216,6 +245,29 @@ impl Degradation {
         let series = &mut self.brokers.get_mut(&broker)?.series[resource];
         series.slow_rounds = if is_slow { series.slow_rounds.saturating_add(1) } else { 0 };
         (series.slow_rounds >= rounds).then_some(Slowness { resource: RESOURCES[resource], delay_ms, peer_delay_ms })
+    }
+
+    /// Returns the measurements if the broker has just had another of several pauses, unlike its peers.
+    fn compare_pauses(
+        &self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        broker: BrokerReference,
+        threshold_ms: u32,
+    ) -> Option<Slowness> {
+        let own = self.brokers.get(&broker)?;
+        own.pause_ms(own.pauses.len() - 1, now, MAX_STREAK_GAP)?;
+        let delay_ms = own.pause_ms(0, now, PEER_VALUE_LIFETIME)?;
+        let delay_of = |peer: &Measurements| peer.pause_ms(0, now, MAX_STREAK_GAP).max(peer.series[0].as_peer(now));
+        let peers = Vec::from_iter(self.peers_of(image, broker).filter_map(delay_of));
+        let has_peers = peers.len() >= MIN_PEERS;
+        let peer_delay_ms = upper_median(peers)?;
+        let is_slow = has_peers && delay_ms >= threshold_ms.max(peer_delay_ms.saturating_mul(SLOW_FACTOR));
+        is_slow.then_some(Slowness { resource: SlowResource::Cpu, delay_ms, peer_delay_ms })
+    }
+
+    fn peers_of(&self, image: &MetadataImage, broker: BrokerReference) -> impl Iterator<Item = &Measurements> {
+        self.brokers.iter().filter(move |(peer, _)| **peer != broker && image.is_active(peer.broker)).map(|(_, it)| it)
     }
 
     fn restorations(
@@ -243,9 +295,8 @@ impl Degradation {
             let is_slow = slow.iter().any(|(other, _)| other == broker);
             let quiet_since = measurements.quiet_since.filter(|_| !is_slow).unwrap_or(now);
             measurements.quiet_since = Some(quiet_since);
-            let is_normal = measurements.series.iter().all(|series| series.slow_rounds == 0);
             if now.since(quiet_since) >= Duration::from_millis(demotion.quiet_period_ms.into())
-                || (is_in_the_way && is_normal)
+                || (is_in_the_way && measurements.is_normal(now))
             {
                 effects.push(DegradationEffect::Restore(broker.broker));
             }

@@ -166,16 +166,19 @@ fn a_slow_broker_that_may_not_be_demoted_is_reported_once() {
 }
 
 #[test]
-fn a_broker_that_is_fenced_in_each_pause_is_demoted_and_stays_so() {
-    let mut cluster = Cluster::of(3);
-    let mut log = Vec::new();
-    // Broker 2 reports each pause just before it is unfenced, and is silent otherwise.
-    let reports: Reports =
-        |id, ms| when(id == 2, Delays { flush_ms: None, scheduling_ms: (ms % 2000 == 800).then_some(1700) });
-    for second in 0..40 {
-        let state = if second % 2 == 0 { BrokerState::Fenced } else { BrokerState::Unfenced };
-        cluster.image.brokers.insert(BrokerId(2), broker(2, 1, state));
-        log.extend(cluster.run(second + 1, reports));
-    }
-    assert_eq!(log, ["5: demote 2 cpu 10s"]);
+fn a_broker_that_is_fenced_in_each_pause_is_demoted_until_the_pauses_end() {
+    const PAUSED: Delays = Delays { flush_ms: None, scheduling_ms: Some(1500) };
+    // These brokers report each pause just before they are unfenced. Their other heartbeats are on time.
+    let run = |paused: &[i32], until_s: u64| {
+        let (mut cluster, mut log) = (Cluster::of(3), Vec::new());
+        for second in 0..until_s {
+            let state = if second % 2 == 0 { BrokerState::Fenced } else { BrokerState::Unfenced };
+            cluster.image.brokers.extend(paused.iter().map(|id| (BrokerId(*id), broker(*id, 1, state))));
+            log.extend(cluster.run(second + 1, |id, ms| when(id > 1 && ms % 2000 == 800, PAUSED)));
+        }
+        [log, cluster.run(100, |_, _| disk(2))].concat()
+    };
+    assert_eq!(run(&[2], 40), ["5: demote 2 cpu 10s", "51: restore 2"]);
+    assert_eq!(run(&[2], 4), [""; 0], "two pauses are a hiccup");
+    assert_eq!(run(&[2, 3], 40), [""; 0], "most brokers have pauses");
 }
