@@ -27,6 +27,7 @@ use raftsman_rpc::raft as pb;
 use tokio::time::{Instant, timeout};
 
 use super::Quorum;
+use crate::raft::membership::voter_sets::is_majority;
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::types::convert::log_id_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId};
@@ -127,6 +128,7 @@ impl Quorum {
             );
             self.replace(leader).await;
         } else if Instant::now() >= *handover_at && (is_short_of_cpu || self.should_take_over_from(node)) {
+            // Do not count on the leader's vote: its log may be longer, and then nobody would win.
             if self.own_role(leader, self.with_distance(BEST_MEMBER_TIMEOUT)).await != Role::Watch {
                 let cause = if is_short_of_cpu { "short of CPU" } else { "demoted" };
                 tracing::info!("the active controller, node {}, is {cause}: electing another one", node.node_id);
@@ -348,6 +350,17 @@ impl Quorum {
         }
     }
 
+    /// Whether the other voters need this member's vote, and cannot get it because their logs are shorter.
+    async fn is_only_candidate(&self) -> bool {
+        let metrics = self.metrics().borrow().clone();
+        let others = self.positions(None, &metrics, self.with_distance(POSITION_TIMEOUT)).await;
+        let newest = others.iter().map(|(_, it)| it.last_log_id.as_ref().map(log_id_from_pb)).max();
+        let responds = |id| others.iter().any(|(other, _)| *other == id);
+        newest.is_some_and(|newest| newest < self.last_log_id())
+            && !is_majority(metrics.membership_config.membership(), responds)
+            && self.state().leader.is_none()
+    }
+
     /// Enables or disables the elections that Raft starts after its election timeout.
     pub(super) fn update_election_timer(&self) {
         self.raft.runtime_config().elect(self.may_campaign() && !self.starvation.defers_elections());
@@ -355,7 +368,7 @@ impl Quorum {
 
     /// If this controller loses its leadership and knows no other leader, starts an election immediately instead of
     /// waiting for Raft's election timeout. A node that is demoted or has just been paused starts no such election, so
-    /// that another node wins.
+    /// that another node wins, unless none can.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut led = false;
@@ -364,11 +377,11 @@ impl Quorum {
                 let metrics = metrics.borrow_and_update();
                 (metrics.state, metrics.current_leader)
             };
+            let is_slow = || self.is_demoted() || self.starvation.defers_elections();
             if led
                 && matches!(state, ServerState::Follower | ServerState::Candidate)
                 && leader.is_none()
-                && !self.is_demoted()
-                && !self.starvation.defers_elections()
+                && (!is_slow() || self.is_only_candidate().await)
             {
                 self.elect().await;
             }
