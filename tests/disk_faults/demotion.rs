@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::{ClusterOptions, CpuStarvation, Load, LoadOptions, ProcessCluster, WAIT_TIMEOUT, http};
-use raftsman_testkit::{wait_until, wait_until_some};
+use raftsman_testkit::{ProcessNode, wait_until, wait_until_some};
 use rustix::process::Signal;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -29,6 +29,12 @@ fn wait_until_demoted(loaded: &LoadedCluster, node: i32, cause: &str) {
     let line = wait_until_some(&demoted, WAIT_TIMEOUT, || loaded.lines_with(&[&demoted, cause]).pop());
     println!("after {:?}: {line}", began.elapsed());
     loaded.wait_until_relieved(node);
+}
+
+fn pause(node: &ProcessNode, length: Duration) {
+    node.signal(Signal::STOP);
+    sleep(length);
+    node.signal(Signal::CONT);
 }
 
 fn health_output(loaded: &LoadedCluster) -> String {
@@ -135,6 +141,18 @@ fn a_node_that_is_short_of_cpu_is_demoted() {
     loaded.finish();
 }
 
+#[test]
+#[ignore = "long: each pause must outlast the broker's connection to the controller"]
+fn a_node_that_is_fenced_in_repeated_long_pauses_is_demoted() {
+    let mut loaded = LoadedCluster::start(|_| {});
+    wait_until("a demotion", WAIT_TIMEOUT, || {
+        pause(loaded.cluster.node(3), Duration::from_secs(5));
+        sleep(Duration::from_secs(2));
+        !loaded.lines_with(&["broker 3 is demoted", "for the CPU"]).is_empty()
+    });
+    loaded.finish();
+}
+
 /// The pauses are too short for an election timeout. Without demotion, this is also the case of a dedicated controller.
 #[test]
 fn an_active_controller_that_is_short_of_cpu_is_replaced() {
@@ -165,10 +183,7 @@ fn a_paused_follower_does_not_depose_the_active_controller() {
         let active = wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok());
         let before = activations(&cluster);
         for _ in 0..PAUSES {
-            let follower = cluster.node(active % 3 + 1);
-            follower.signal(Signal::STOP);
-            sleep(Duration::from_secs(1));
-            follower.signal(Signal::CONT);
+            pause(cluster.node(active % 3 + 1), Duration::from_secs(1));
             sleep(Duration::from_millis(200));
         }
         activations(&cluster) == before

@@ -306,6 +306,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
         heartbeat_interval: Duration::from_millis(state.config.heartbeat_interval_ms.max(1)),
         session_timeout: Duration::from_millis(state.config.session_timeout_ms),
         wants_shutdown,
+        unconfirmed_pause: None,
     };
     lifecycle.spawn(boxed(session.run()));
 }

@@ -88,6 +88,9 @@ pub(crate) struct Session {
     pub(crate) session_timeout: Duration,
     /// Becomes true when the broker wants its leaderships moved away before it stops.
     pub(crate) wants_shutdown: watch::Receiver<bool>,
+    /// A pause of this process whose report has had no response. The next stream repeats the report, because the
+    /// controller closes the connection during a long pause.
+    pub(crate) unconfirmed_pause: Option<Duration>,
 }
 
 enum StreamEnd {
@@ -203,7 +206,7 @@ impl Session {
         let (heartbeats, outgoing) = mpsc::channel(MAX_PENDING);
         let mut stream = Heartbeats { heartbeats, pending: VecDeque::new() };
         self.observer.resend_log_reports();
-        if let Err(end) = self.send_heartbeat(&mut stream, address, None) {
+        if let Err(end) = self.send_heartbeat(&mut stream, address, self.unconfirmed_pause) {
             return end;
         }
         let mut rpc = Rpc::new(channel);
@@ -243,6 +246,7 @@ impl Session {
                     if let Err(end) = self.on_response(address, reply, &mut stream) {
                         return end;
                     }
+                    self.unconfirmed_pause.take_if(|_| stream.pending.is_empty());
                     if !self.observer.has_log_reports() {
                         continue;
                     }
@@ -253,6 +257,7 @@ impl Session {
                         // A tick this late means that this process was paused. Responses may be waiting unread, so
                         // restart the response timeout.
                         last_reply = Instant::now();
+                        self.unconfirmed_pause = scheduling_delay;
                     }
                 }
                 // A fenced broker reports each new metadata version immediately, to be unfenced once it catches up. An

@@ -258,7 +258,8 @@ impl Degradation {
         let own = self.brokers.get(&broker)?;
         own.pause_ms(own.pauses.len() - 1, now, MAX_STREAK_GAP)?;
         let delay_ms = own.pause_ms(0, now, PEER_VALUE_LIFETIME)?;
-        let delay_of = |peer: &Measurements| peer.pause_ms(0, now, MAX_STREAK_GAP).max(peer.series[0].as_peer(now));
+        // One pause of a peer does not count.
+        let delay_of = |peer: &Measurements| peer.pause_ms(1, now, MAX_STREAK_GAP).max(peer.series[0].as_peer(now));
         let peers = Vec::from_iter(self.peers_of(image, broker).filter_map(delay_of));
         let has_peers = peers.len() >= MIN_PEERS;
         let peer_delay_ms = upper_median(peers)?;

@@ -125,6 +125,7 @@ fn run(controller: &FakeController) -> Running {
         heartbeat_interval: Duration::from_millis(10),
         session_timeout: Duration::from_millis(200),
         wants_shutdown: wishes,
+        unconfirmed_pause: None,
     };
     let statuses = broker_status.status_changes();
     let tasks = vec![tokio::spawn(session.run())];
