@@ -1,3 +1,4 @@
+mod coverage;
 mod fault;
 mod state;
 mod write_back;
@@ -14,6 +15,7 @@ use self::state::{FileContent, FsState, Handle, Inode, ROOT, names};
 use self::write_back::{FailedWriteBacks, ReportedFailures};
 use crate::fs::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
+pub use self::coverage::{Feature, PairCoverage};
 pub use self::fault::{Fault, FaultPlan, FaultTarget, Survival};
 
 /// An in-memory file system that can simulate power cuts. A power cut keeps file content up to the last `sync_data`,
