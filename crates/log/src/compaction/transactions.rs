@@ -1,7 +1,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType};
-use raftsman_types::{Offset, ProducerId};
+use raftsman_types::ProducerId;
 
 use crate::index::AbortedTransaction;
 
@@ -9,17 +9,10 @@ use crate::index::AbortedTransaction;
 /// has no data left. Every tracked transaction has ended, because compaction stays below the last stable offset.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CleanedTransactions {
-    /// Aborted transactions that the scan has not reached yet, ordered by first offset.
-    upcoming: VecDeque<AbortedTransaction>,
-    aborted: HashMap<ProducerId, OngoingAbortedTransaction>,
-    committed: HashSet<ProducerId>,
-}
-
-#[derive(Debug, Clone)]
-struct OngoingAbortedTransaction {
-    transaction: AbortedTransaction,
-    /// Whether the log still contains a data batch of this transaction.
-    has_data: bool,
+    /// Each producer's aborted transactions that the scan has not passed yet, oldest first.
+    aborted: HashMap<ProducerId, VecDeque<AbortedTransaction>>,
+    /// The producers that have a data batch after their last marker.
+    with_data: HashSet<ProducerId>,
 }
 
 /// What compaction may do with a transaction marker.
@@ -35,52 +28,43 @@ pub(crate) struct MarkerStatus {
 
 impl CleanedTransactions {
     pub(crate) fn new(mut aborted: Vec<AbortedTransaction>) -> CleanedTransactions {
-        aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
-        CleanedTransactions { upcoming: aborted.into(), ..CleanedTransactions::default() }
+        aborted.sort_unstable_by_key(|transaction| transaction.last_offset);
+        let mut transactions = CleanedTransactions::default();
+        for transaction in aborted {
+            transactions.aborted.entry(transaction.producer_id).or_default().push_back(transaction);
+        }
+        transactions
     }
 
     /// Processes a data batch and returns whether its transaction was aborted.
     pub(crate) fn data(&mut self, header: &BatchHeader) -> bool {
-        self.advance(header.last_offset());
         if !header.is_transactional() {
             return false;
         }
-        match self.aborted.get_mut(&header.producer_id) {
-            Some(under_way) => {
-                under_way.has_data = true;
-                true
-            }
-            None => {
-                self.committed.insert(header.producer_id);
-                false
-            }
-        }
+        self.with_data.insert(header.producer_id);
+        self.aborted_transaction_of(header).is_some()
     }
 
     /// Processes a control batch. `control` is `None` if an earlier compaction removed the batch's control record.
     pub(crate) fn marker(&mut self, header: &BatchHeader, control: Option<&ControlRecord>) -> MarkerStatus {
-        self.advance(header.last_offset());
         let Some(control) = control else { return MarkerStatus { is_obsolete: true, aborted: None } };
-        match control.control_type {
-            ControlRecordType::Abort => {
-                let ended = self.aborted.remove(&header.producer_id);
-                let aborted = ended.filter(|ended| ended.has_data).map(|ended| ended.transaction);
-                MarkerStatus { is_obsolete: aborted.is_none(), aborted }
-            }
-            ControlRecordType::Commit => {
-                MarkerStatus { is_obsolete: !self.committed.remove(&header.producer_id), aborted: None }
-            }
-            _ => MarkerStatus { is_obsolete: false, aborted: None },
-        }
+        let aborted = match control.control_type {
+            ControlRecordType::Abort => self.aborted_transaction_of(header),
+            ControlRecordType::Commit => None,
+            _ => return MarkerStatus { is_obsolete: false, aborted: None },
+        };
+        let has_data = self.with_data.remove(&header.producer_id);
+        MarkerStatus { is_obsolete: !has_data, aborted: aborted.filter(|_| has_data) }
     }
 
-    fn advance(&mut self, offset: Offset) {
-        while self.upcoming.front().is_some_and(|next| next.first_offset <= offset) {
-            if let Some(transaction) = self.upcoming.pop_front() {
-                let under_way = OngoingAbortedTransaction { transaction, has_data: false };
-                self.aborted.entry(transaction.producer_id).or_insert(under_way);
-            }
+    /// Returns the aborted transaction that contains this batch. A transaction ends at its last offset, whether or not
+    /// the scan has seen its marker: a scan may begin anywhere in the log.
+    fn aborted_transaction_of(&mut self, header: &BatchHeader) -> Option<AbortedTransaction> {
+        let aborted = self.aborted.get_mut(&header.producer_id)?;
+        while aborted.front()?.last_offset < header.base_offset {
+            aborted.pop_front();
         }
+        aborted.front().filter(|next| next.first_offset <= header.last_offset()).copied()
     }
 }
 
@@ -90,7 +74,7 @@ mod tests {
     use raftsman_records::{
         BatchBuilder, Compression, RecordBatch, end_transaction_marker, patch_base_offset_and_epoch,
     };
-    use raftsman_types::{LeaderEpoch, ProducerEpoch};
+    use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch};
 
     use super::*;
 
@@ -133,6 +117,13 @@ mod tests {
         assert_eq!(ends(&mut transactions, 1, 14, false), MarkerStatus { is_obsolete: false, aborted: Some(first) });
         assert!(!transactions.data(data(1, 15).header()));
         assert_eq!(ends(&mut transactions, 2, 16, true), MarkerStatus { is_obsolete: false, aborted: None });
+    }
+
+    #[test]
+    fn a_scan_may_begin_after_an_abort_marker() {
+        let mut transactions = CleanedTransactions::new(vec![aborted(1, 10, 14), aborted(1, 30, 34)]);
+        assert!(!transactions.data(data(1, 20).header()));
+        assert!(transactions.data(data(1, 30).header()));
     }
 
     #[test]
