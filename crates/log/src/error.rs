@@ -226,6 +226,9 @@ pub enum AppendError {
         /// The batch's first sequence.
         got: i32,
     },
+    /// A transactional batch has the sequence numbers of a stored batch, but cannot be acknowledged as its retry.
+    #[error("producer {producer_id} reused sequence {sequence} of an earlier transaction; abort this transaction")]
+    ReusedSequence { producer_id: ProducerId, sequence: i32 },
     /// A newer instance of the same producer has fenced this one.
     #[error("producer {producer_id} sent epoch {got} but epoch {current} has been seen")]
     InvalidProducerEpoch { producer_id: ProducerId, current: i16, got: i16 },
@@ -253,6 +256,8 @@ impl AppendError {
             AppendError::TooLarge { .. } => ErrorCode::MessageTooLarge,
             AppendError::LargerThanSegment { .. } => ErrorCode::RecordListTooLarge,
             AppendError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
+            // Clients recover from this error by aborting and raising their epoch (KIP-360).
+            AppendError::ReusedSequence { .. } => ErrorCode::UnknownProducerId,
             AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
             AppendError::OutsideOfTransaction { .. } => ErrorCode::InvalidTxnState,
             AppendError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,

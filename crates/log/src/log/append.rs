@@ -64,6 +64,7 @@ impl Log {
         let mut checked = check_batches(batches, false)?;
         self.check_sizes(&checked)?;
         if let Some((first, last)) = self.check_producers(&checked, now)? {
+            self.check_transactional_retry(&checked.bytes, first)?;
             return Ok(AppendInfo {
                 first_offset: first,
                 last_offset: last,

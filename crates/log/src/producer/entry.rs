@@ -86,6 +86,11 @@ impl ProducerEntry {
         self.batches.iter().find(|batch| batch.first_sequence() == first && batch.last_sequence == last)
     }
 
+    /// Returns whether a marker has ended the transaction of the batch at `offset`.
+    pub(crate) fn has_ended_transaction_at(&self, offset: Offset) -> bool {
+        offset < self.last_marker && !(0..=offset).contains(&self.transaction_start)
+    }
+
     /// Records an appended data batch, received at `seen_at` (ms since 1970).
     pub(crate) fn append(&mut self, header: &BatchHeader, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);

@@ -134,6 +134,7 @@ impl Partition {
             // These errors come from the log's producer state, and producers treat them as fatal. If another broker may
             // have become the leader, that state may be stale, so return a retriable error instead.
             Log::OutOfOrderSequence { .. }
+            | Log::ReusedSequence { .. }
             | Log::InvalidProducerEpoch { .. }
             | Log::OutsideOfTransaction { .. }
             | Log::CoordinatorFenced { .. }

@@ -10,7 +10,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use raftsman_log::sim::Survival;
-use raftsman_log::{AppendInfo, CompactionLimits, LogConfig, TransactionMarker};
+use raftsman_log::{AppendError, AppendInfo, CompactionLimits, LogConfig, TransactionMarker};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
 
@@ -334,12 +334,16 @@ fn end(rig: &mut Rig, model: &mut Model, producer: i64, committed: bool) {
 }
 
 /// Resends the producer's last batch, if it is still in the log. Checks that the log detects the duplicate and returns
-/// the original offsets.
+/// the original offsets, unless the batch's transaction has ended.
 fn repeat(rig: &mut Rig, model: &mut Model, producer: i64) {
     if producer == BUMPS_EPOCH && model.open_batches(producer).next().is_none() {
         return;
     }
     let Some(last) = model.last_of(producer).filter(|last| last.first >= model.start).cloned() else { return };
+    if TRANSACTIONAL.contains(&producer) && model.open_batches(producer).next().is_none() {
+        let again = rig.log.append_as_leader(last.bytes, LeaderEpoch(0), NOW);
+        return assert!(matches!(again, Err(AppendError::ReusedSequence { .. })), "{again:?}");
+    }
     let again = rig.append(last.bytes, 0);
     assert_eq!(again.duplicate_of, Some((last.first, last.last)), "producer {producer}");
 }
