@@ -39,10 +39,10 @@
 //! only once the removal of `recovery-point-cap` is synced. A log that is reset to a later offset removes its newest
 //! segments first, so that a crash never exposes deleted records.
 //!
-//! **A leader epoch whose first batch follows an offset gap** is recorded at the start of the gap, whereas Kafka
-//! records it at that batch. An epoch start offset that is too early only makes a follower fetch more, but one that is
-//! too late would let a former leader keep uncommitted records. A log that is truncated within a gap ends at its last
-//! batch.
+//! **Compaction leaves no offset gap between two leader epochs**, so the batches determine where each epoch starts.
+//! If Kafka or an earlier release has left such a gap, the later epoch is recorded at the start of the gap, because a
+//! start offset that is too late would let a former leader keep uncommitted records. Consult [`Log::end_of_gap_at`]
+//! before reporting a divergence there. A log that is truncated within a gap ends at its last batch.
 //!
 //! **A checkpoint entry proves that a replica existed.** The checkpoint is therefore written within 100 ms of a log's
 //! first flush. Writing it visits all replicas, so while many logs get their first records, the delay grows to 100 ms

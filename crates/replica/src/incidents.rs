@@ -61,7 +61,7 @@ impl Incident {
     fn level(&self) -> Level {
         match self {
             Incident::JoinedIsr(_) | Incident::Truncated { committed: false, .. } | Incident::Deleted(_) => Level::INFO,
-            Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
+            Incident::LeftIsr { cause: STOPS, too_few: false, .. } | Incident::Restarted { .. } => Level::INFO,
             Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::Leaderless(_) | Incident::NoBucket => {
                 Level::ERROR
             }

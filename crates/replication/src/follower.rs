@@ -77,6 +77,8 @@ pub enum FollowerEvent {
         subscription: u32,
         error: ErrorCode,
         log_start_offset: Offset,
+        /// With `OffsetOutOfRange`: the records that the leader lacks below this offset were compacted, not lost.
+        compacted_upto: Offset,
     },
     /// The caller has completed a [`FollowerEffect::Truncate`] or [`FollowerEffect::Restart`].
     Truncated {
@@ -280,11 +282,12 @@ impl Follower {
                     effects.push(FollowerEffect::Truncate { to });
                 }
             }
-            FollowerEvent::Rejected { subscription, error, log_start_offset } => {
-                if self.is_current(subscription) {
-                    self.on_rejection(now, error, log_start_offset, effects);
-                }
-            }
+            FollowerEvent::Rejected { subscription, error, log_start_offset, compacted_upto } => match error {
+                _ if !self.is_current(subscription) => {}
+                ErrorCode::OffsetOutOfRange => self.begin_at(now, log_start_offset, compacted_upto, effects),
+                ErrorCode::FencedLeaderEpoch => self.state = FollowerState::Fenced,
+                _ => self.back_off(now),
+            },
             FollowerEvent::Truncated { log, last_epoch, last_record_epoch } => {
                 self.on_truncation(log, last_epoch, last_record_epoch);
                 self.subscribe(effects);
@@ -413,25 +416,19 @@ impl Follower {
         }
     }
 
-    fn on_rejection(
-        &mut self,
-        now: MonotonicTime,
-        error: ErrorCode,
-        log_start_offset: Offset,
-        effects: &mut Vec<FollowerEffect>,
-    ) {
-        match error {
-            ErrorCode::OffsetOutOfRange => self.begin_at(now, log_start_offset, effects),
-            ErrorCode::FencedLeaderEpoch => self.state = FollowerState::Fenced,
-            _ => self.back_off(now),
-        }
-    }
-
     /// Handles `OffsetOutOfRange` by moving the log start offset to the leader's, `start`. If the local records below
     /// `start` are known to be committed, they are deleted as usual and their producer state is kept. Otherwise they
-    /// may exist on no other replica, so the whole log and its producer state are discarded.
-    fn begin_at(&mut self, now: MonotonicTime, start: Offset, effects: &mut Vec<FollowerEffect>) {
-        if self.high_watermark < start || self.log.start > start {
+    /// may exist on no other replica, so the whole log and its producer state are discarded. So is a log that is
+    /// merely behind the leader's compaction, whereas truncating committed records reports them as lost.
+    fn begin_at(
+        &mut self,
+        now: MonotonicTime,
+        start: Offset,
+        compacted_upto: Offset,
+        effects: &mut Vec<FollowerEffect>,
+    ) {
+        let is_behind_compaction = start < compacted_upto && self.high_watermark <= compacted_upto;
+        if self.high_watermark < start || self.log.start > start || is_behind_compaction {
             return effects.push(FollowerEffect::Restart { at: start });
         }
         self.leaders_log_start = start;

@@ -20,9 +20,9 @@
 //!   `epochs::compare` must then return `OutOfRange`, never `Agree`. (Kafka keeps such records.)
 //! - Followers accept offset gaps under any `cleanup.policy`, because a log that was once compacted keeps its gaps. A
 //!   gap cannot hide lost records, because each data message carries its `previous_offset`.
-//! - After compaction, two replicas may have different start offsets for the same leader epoch. The follower therefore
-//!   skips its `previous_epoch` check for the first records of a subscription, for which the leader has already
-//!   compared the logs.
+//! - After compaction by Kafka or a release before 0.4.0, two replicas may have different start offsets for the same
+//!   leader epoch. The follower therefore skips its `previous_epoch` check for the first records of a subscription, for
+//!   which the leader has already compared the logs.
 //! - The ISR in the metadata may lag behind the leader's. The leader's view takes precedence, for
 //!   example in deciding which replicas are throttled.
 
@@ -31,7 +31,6 @@
 mod allowances;
 pub mod catch_up_quota;
 mod catch_up_window;
-mod compaction_guard;
 pub mod contact;
 mod credit_window;
 pub mod epochs;
@@ -44,7 +43,6 @@ mod position;
 pub use allowances::Allowances;
 pub use catch_up_quota::CatchUpQuota;
 pub use catch_up_window::CatchUpWindow;
-pub use compaction_guard::CompactionGuard;
 pub use contact::ControllerContact;
 pub use credit_window::CreditWindow;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};

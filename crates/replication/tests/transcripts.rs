@@ -159,6 +159,9 @@ impl Stage {
         if line.verb == "may-append?" {
             return vec![format!("{:?}", leader.check_append())];
         }
+        if line.verb == "needs-deletions?" {
+            return vec![leader.may_need_expired_deletions(line.key(), line.number("end")).to_string()];
+        }
         if line.verb == "needs-tick?" {
             return vec![leader.needs_tick().to_string()];
         }
@@ -246,12 +249,13 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
             },
             log_start_offset: line.number_or("start", 0),
             epoch_end: line.epoch_end("known"),
+            gap_end: line.pairs.contains_key("gap").then(|| line.number("gap")),
         }),
         "committed" => on_response(IsrResponse::Committed),
         "refused" => on_response(IsrResponse::Rejected(line.error())),
         "not-taken" => on_response(IsrResponse::NotTaken),
         "unknown" => on_response(IsrResponse::Unknown),
-        "may-append?" | "needs-tick?" => None,
+        "may-append?" | "needs-tick?" | "needs-deletions?" => None,
         other => panic!("{other} is no event of a leader"),
     }
 }
@@ -290,9 +294,12 @@ fn follower_event(line: &Line<'_>) -> FollowerEvent {
         "diverging" => {
             FollowerEvent::Diverging { subscription, leader_end: line.number("end"), own: line.epoch_end("own") }
         }
-        "refused" => {
-            FollowerEvent::Rejected { subscription, error: line.error(), log_start_offset: line.number_or("start", 0) }
-        }
+        "refused" => FollowerEvent::Rejected {
+            subscription,
+            error: line.error(),
+            log_start_offset: line.number_or("start", 0),
+            compacted_upto: line.number_or("compacted", 0),
+        },
         "truncated" => FollowerEvent::Truncated {
             log: line.log(),
             last_epoch: LeaderEpoch(line.number("last") as i32),
@@ -312,6 +319,7 @@ fn show_leader(effect: &LeaderEffect) -> String {
         LeaderEffect::Reject { key: k, error, log_start_offset } => {
             format!("refuse {} {} (log starts at {log_start_offset})", key(k), error.name())
         }
+        LeaderEffect::Recopy { key: k, compacted_upto } => format!("recopy {} (compacted to {compacted_upto})", key(k)),
         LeaderEffect::Forget { key: k } => format!("forget {}", key(k)),
         LeaderEffect::HighWatermarkAdvanced { to } => format!("high watermark {to}"),
         LeaderEffect::LowWatermarkMoved { to } => format!("low watermark {to}"),

@@ -5,6 +5,7 @@ use bytes::BytesMut;
 use raftsman_records::BatchHeader;
 use raftsman_types::{Offset, WallTime};
 
+use super::gaps::HarmlessGaps;
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode};
@@ -92,6 +93,8 @@ pub struct CleanedGroup {
     pub(crate) generation: (u64, u64),
     /// Whether disk space is low, so the replaced files must be removed without waiting for `file.delete.delay.ms`.
     pub(crate) needs_space: bool,
+    /// What is known about the log's gaps once this group is swapped in.
+    pub(crate) harmless_gaps: HarmlessGaps,
 }
 
 impl CleanedGroup {

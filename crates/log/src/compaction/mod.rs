@@ -7,6 +7,7 @@
 
 mod cleaned;
 mod error;
+mod gaps;
 mod groups;
 mod key_offsets;
 mod pass;
@@ -17,6 +18,7 @@ mod transactions;
 pub use cleaned::CleanedGroup;
 pub(crate) use cleaned::{CleanedFiles, RenamedFiles};
 pub use error::{CompactionError, Stopped};
+pub(crate) use gaps::HarmlessGaps;
 pub(crate) use pass::SourceSegment;
 pub use pass::{Compaction, CompactionStats, Throttler};
 pub use plan::CompactionPlan;

@@ -5,17 +5,19 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_records::{BatchError, BatchHeader, RecordBatch};
-use raftsman_types::{Offset, ProducerId, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, ProducerId, WallTime};
 
 use super::CompactionLimits;
 use super::cleaned::{CleanedGroup, CleanedWriter};
 use super::error::{CompactionError, Stopped};
+use super::gaps::HarmlessGaps;
 use super::groups::group_segments;
 use super::key_offsets::KeyOffsets;
 use super::plan::{CompactionPlan, SegmentFacts};
 use super::retain::{BatchContext, Retained, RetentionRules};
 use super::transactions::{CleanedTransactions, MarkerStatus};
 use crate::config::LogConfig;
+use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::fs::OpenMode;
 use crate::index::{AbortedTransaction, TransactionIndex};
@@ -68,6 +70,8 @@ pub struct Compaction {
     pub(crate) generation: (u64, u64),
     pub(crate) now: WallTime,
     pub(crate) last_batches: HashMap<ProducerId, LastBatches>,
+    pub(crate) epochs: EpochCache,
+    pub(crate) harmless_gaps: HarmlessGaps,
     pub(crate) deletions_kept_from: Offset,
     /// The segments below the plan's end offset, ordered by base offset.
     pub(crate) sources: Vec<SourceSegment>,
@@ -77,6 +81,8 @@ pub struct Compaction {
     pub(crate) end: Offset,
     pub(crate) groups: Vec<Range<usize>>,
     pub(crate) transactions: CleanedTransactions,
+    /// The leader epoch of the last batch that was compacted.
+    pub(crate) previous_epoch: LeaderEpoch,
     pub(crate) stats: CompactionStats,
     /// Set if a segment was skipped for lack of disk space. The pass returns this error after compacting the other
     /// segments.
@@ -100,7 +106,7 @@ impl Compaction {
     /// because another replica may still need them.
     #[must_use]
     pub fn keeping_deletions_from(self, offset: Offset) -> Compaction {
-        Compaction { deletions_kept_from: offset, ..self }
+        Compaction { deletions_kept_from: self.deletions_kept_from.min(offset), ..self }
     }
 
     /// Returns the offset up to which the log is compacted once all groups are swapped in. It is below `plan.upto` if
@@ -199,6 +205,7 @@ impl Compaction {
                 replaces: sources.iter().map(|source| (source.facts.base_offset, source.facts.size)).collect(),
                 generation: self.generation,
                 needs_space: self.postponed.is_some() || self.size_of(group.start..self.sources.len()) > usable,
+                harmless_gaps: self.harmless_gaps,
             };
             self.count(group, kept);
             if kept.is_changed {
@@ -224,6 +231,7 @@ impl Compaction {
     /// `usable` bytes. Otherwise the pass skips the segment.
     fn is_worth_writing(&mut self, i: usize, usable: u64, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
         let before = self.transactions.clone();
+        let previous_epoch = self.previous_epoch;
         let facts = self.sources[i].facts;
         let kept = self.clean(i..i + 1, None, throttler)?;
         let needed = kept.bytes + 2 * facts.index_bytes;
@@ -231,6 +239,7 @@ impl Compaction {
             self.count(i..i + 1, kept);
         } else if needed <= usable {
             self.transactions = before;
+            self.previous_epoch = previous_epoch;
             return Ok(true);
         } else {
             // The skipped segment still holds old values. Keep all later tombstones, or deleted keys would reappear.
@@ -270,10 +279,20 @@ impl Compaction {
                 if let Some((writer, aborted)) = writer.as_mut().zip(status.aborted) {
                     writer.push_aborted(aborted);
                 }
-                let context = BatchContext { is_obsolete: status.is_obsolete, ends_group: ends_segment && i == last };
+                let epoch = header.partition_leader_epoch;
+                let starts_epoch = std::mem::replace(&mut self.previous_epoch, epoch) < epoch;
+                let context = BatchContext {
+                    is_obsolete: status.is_obsolete,
+                    ends_group: ends_segment && i == last,
+                    bounds_epoch: starts_epoch || self.epochs.epoch_of(header.next_offset()) > Some(epoch),
+                };
                 let retained = rules.retain(&batch, context);
                 let retained = retained.map_err(|error| corrupt(&self.storage, source, header, error))?;
                 kept.is_changed |= !matches!(retained, Retained::All);
+                self.harmless_gaps.examine(header);
+                if rules.is_past_horizon(header) && !matches!(retained, Retained::All) {
+                    self.harmless_gaps.exclude_below(header.next_offset());
+                }
                 let (header, bytes): (BatchHeader, &[u8]) = match &retained {
                     Retained::All => (*header, batch.bytes()),
                     Retained::Nothing => return Ok(true),

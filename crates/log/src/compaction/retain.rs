@@ -1,8 +1,8 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use raftsman_records::{BatchError, Record, RecordBatch, empty_batch, rewrite_batch};
-use raftsman_types::{Offset, ProducerId, WallTime};
+use raftsman_records::{BatchError, BatchHeader, NO_SEQUENCE, Record, RecordBatch, empty_batch, rewrite_batch};
+use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::key_offsets::KeyOffsets;
 use crate::producer::LastBatches;
@@ -29,6 +29,9 @@ pub(crate) struct BatchContext {
     /// Whether this is the last batch of the group of segments being merged. Compaction keeps at least this batch's
     /// header, which preserves the end offset of the merged segment.
     pub(crate) ends_group: bool,
+    /// Whether this is the first or last batch of a leader epoch. Compaction keeps at least an empty batch in its
+    /// place, because a new replica derives the epochs' start offsets from the batches.
+    pub(crate) bounds_epoch: bool,
 }
 
 /// What compaction keeps of a batch.
@@ -48,8 +51,7 @@ impl RetentionRules<'_> {
     pub(crate) fn retain(&self, batch: &RecordBatch, context: BatchContext) -> Result<Retained, BatchError> {
         let header = batch.header();
         let is_marker = header.is_control();
-        let past_horizon = header.last_offset() < self.deletions_kept_from
-            && header.delete_horizon_ms().is_some_and(|horizon| horizon <= self.now.0);
+        let past_horizon = self.is_past_horizon(header);
         let drop_all = context.is_obsolete && (!is_marker || past_horizon);
         if header.base_offset >= self.keys_end && !context.is_obsolete {
             return Ok(Retained::All);
@@ -68,20 +70,43 @@ impl RetentionRules<'_> {
             }
         }
         if retained.is_empty() {
-            if !self.keeps_header(batch) && !context.ends_group {
-                return Ok(Retained::Nothing);
-            }
-            if header.record_count == 0 {
-                return Ok(Retained::All);
-            }
-            return Ok(Retained::Part(empty_batch(header)));
+            return Ok(self.retain_header(batch, context));
         }
-        let starts_horizon = (has_tombstone || (is_marker && context.is_obsolete)) && !header.has_delete_horizon();
+        // A tombstone's retention starts only when the older records of its key are removed.
+        let has_deletion =
+            if is_marker { context.is_obsolete } else { has_tombstone && header.last_offset() < self.keys_end };
+        let starts_horizon = has_deletion && !header.has_delete_horizon();
         if retained.len() == header.record_count as usize && !starts_horizon {
             return Ok(Retained::All);
         }
         let horizon = starts_horizon.then(|| self.now.0.saturating_add(self.delete_retention_ms));
         rewrite_batch(batch, &retained, horizon).map(Retained::Part)
+    }
+
+    /// Returns whether the batch's tombstones or its obsolete marker may be removed.
+    pub(crate) fn is_past_horizon(&self, header: &BatchHeader) -> bool {
+        header.last_offset() < self.deletions_kept_from
+            && header.delete_horizon_ms().is_some_and(|horizon| horizon <= self.now.0)
+    }
+
+    /// Decides what to keep of a batch that has no records left.
+    fn retain_header(&self, batch: &RecordBatch, context: BatchContext) -> Retained {
+        let header = batch.header();
+        let kept = if self.keeps_header(batch) || context.ends_group {
+            *header
+        } else if context.bounds_epoch {
+            // This batch stays indefinitely. With a producer ID, it would keep its transaction's marker from expiring.
+            BatchHeader {
+                attributes: 0,
+                producer_id: ProducerId::NONE,
+                producer_epoch: ProducerEpoch::NONE,
+                base_sequence: NO_SEQUENCE,
+                ..*header
+            }
+        } else {
+            return Retained::Nothing;
+        };
+        if header.record_count == 0 && kept == *header { Retained::All } else { Retained::Part(empty_batch(&kept)) }
     }
 
     fn should_retain_record(&self, record: &Record, past_horizon: bool) -> bool {
@@ -113,7 +138,7 @@ impl RetentionRules<'_> {
 #[cfg(test)]
 mod tests {
     use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, patch_base_offset_and_epoch};
-    use raftsman_types::{LeaderEpoch, ProducerEpoch};
+    use raftsman_types::LeaderEpoch;
 
     use super::*;
 
@@ -207,7 +232,7 @@ mod tests {
     #[test]
     fn tombstones_and_markers_that_a_replica_lacks_are_kept() {
         let none = keys(&[]);
-        let spent = BatchContext { is_obsolete: true, ends_group: false };
+        let spent = BatchContext { is_obsolete: true, ..BatchContext::default() };
         for (offset, expected) in [(49, Retained::Nothing), (50, Retained::All)] {
             let tombstone = part(plain(&none, 0, &batch(offset, &[("a", None)])));
             assert_eq!(plain(&none, RETENTION_MS, &tombstone), expected);
@@ -234,7 +259,7 @@ mod tests {
     #[test]
     fn the_last_batch_of_a_segment_keeps_its_header() {
         let newer = keys(&[("a", 50)]);
-        let context = BatchContext { ends_group: true, is_obsolete: false };
+        let context = BatchContext { ends_group: true, ..BatchContext::default() };
         let left = part(retain(&newer, 0, None, &batch(10, &[("a", Some("1"))]), context));
         assert_eq!((left.header().record_count, left.last_offset()), (0, 10));
     }
@@ -242,7 +267,7 @@ mod tests {
     #[test]
     fn aborted_data_is_removed_before_its_marker() {
         let none = keys(&[]);
-        let spent = BatchContext { is_obsolete: true, ends_group: false };
+        let spent = BatchContext { is_obsolete: true, ..BatchContext::default() };
         assert_eq!(retain(&none, 0, None, &batch(10, &[("a", Some("1"))]), spent), Retained::Nothing);
         assert_eq!(retain(&none, 0, None, &batch(200, &[("a", Some("1"))]), spent), Retained::Nothing);
         let marker = at(11, &end_transaction_marker(ProducerId(1), ProducerEpoch(0), false, 0, 5));

@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftsman_types::{Offset, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::Log;
 use crate::compaction::{
@@ -26,17 +26,6 @@ impl DeletedFiles {
 }
 
 impl Log {
-    /// Returns the offset up to which the log is compacted: its entry in the directory's `cleaner-offset-checkpoint`.
-    pub fn compacted_upto(&self) -> Offset {
-        self.compacted_upto
-    }
-
-    /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at
-    /// the recovery point, because the log may have been truncated and appended to after the checkpoint was written.
-    pub fn restore_compacted_upto(&mut self, offset: Offset) {
-        self.compacted_upto = offset.min(self.checkpointed_recovery_point);
-    }
-
     /// Returns the compaction that is due according to the topic's settings, if any. The plan covers only offsets below
     /// `high_watermark`, the last stable offset and the checkpointed recovery point.
     pub fn compaction_due(&self, high_watermark: Offset, now: WallTime) -> Result<Option<CompactionPlan>, LogError> {
@@ -58,7 +47,7 @@ impl Log {
         for pair in self.segments.windows(2) {
             facts.push(self.facts(&pair[0], pair[1].base_offset)?);
         }
-        let plan = CompactionPlan::new(&facts, self.compacted_upto, limit, &self.config, now);
+        let plan = CompactionPlan::new(&facts, self.first_dirty, limit, &self.config, now);
         Ok(plan.map(|plan| (plan, facts)))
     }
 
@@ -100,13 +89,18 @@ impl Log {
             generation: self.compaction_generation(),
             now,
             last_batches: self.producers.last_batches(),
-            deletions_kept_from: Offset::MAX,
+            epochs: self.epochs.clone(),
+            harmless_gaps: self.harmless_gaps,
+            // A tombstone expires only after a completed pass has removed the older records of its key. It may have a
+            // delete horizon before that, if another replica or an interrupted pass has set one.
+            deletions_kept_from: plan.first_dirty,
             sources: sources.collect(),
             aborted_later,
             keys: None,
             end: plan.first_dirty,
             groups: Vec::new(),
             transactions: Default::default(),
+            previous_epoch: LeaderEpoch(0),
             stats: CompactionStats::default(),
             postponed: None,
         }))
@@ -170,6 +164,7 @@ impl Log {
         }
         let retired = self.take_offline_unless_transient(renamed)?;
         let Some(segment) = group.segment.take() else { return Ok(false) };
+        self.harmless_gaps = group.harmless_gaps;
         let swapped = self.put_in_place(segment, replaced, retired, now);
         self.take_offline_on_error(swapped)?;
         if group.needs_space {
@@ -181,7 +176,7 @@ impl Log {
     /// Records that a compaction has replaced all the segments that it compacted.
     pub fn on_compaction_finished(&mut self, compaction: &Compaction) {
         if compaction.generation == self.compaction_generation() {
-            self.compacted_upto = self.compacted_upto.max(compaction.end()).min(self.checkpointed_recovery_point);
+            self.record_progress(compaction.end());
         }
     }
 

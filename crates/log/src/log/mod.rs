@@ -2,6 +2,7 @@
 
 mod append;
 mod compacting;
+mod compaction_progress;
 mod conversion;
 mod corrupt_opening;
 mod deferring;
@@ -45,6 +46,7 @@ use bytes::Bytes;
 use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
 use self::partition_files::Caps;
+use crate::compaction::HarmlessGaps;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::EpochFile;
@@ -106,6 +108,9 @@ pub struct Log {
     /// truncated below it. Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
     compacted_upto: Offset,
+    /// Where the next compaction starts to read keys. At most `compacted_upto`; see `compaction_progress`.
+    first_dirty: Offset,
+    harmless_gaps: HarmlessGaps,
     /// The number of compactions started, used to reject the results of all but the latest one.
     compactions: u64,
     deleted: Vec<compacting::DeletedFiles>,

@@ -310,6 +310,8 @@ impl Log {
             lifted_caps: None,
             checkpointed_recovery_point: 0,
             compacted_upto: 0,
+            first_dirty: 0,
+            harmless_gaps: Default::default(),
             compactions: 0,
             deleted: Vec::new(),
             deferred_snapshot: None,

@@ -22,6 +22,8 @@ use crate::storage::LogStorage;
 
 /// The file that overrides a log's stale checkpoint entries after it is created or truncated; see [`Caps`].
 const CAP_NAME: &str = "recovery-point-cap";
+/// See `compaction_progress`.
+pub(super) const PROGRESS_NAME: &str = "compaction-progress";
 const TOPIC_ID_NAME: &str = "partition.metadata";
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// The suffix of an empty marker file that records, across restarts, that a segment is corrupt.
@@ -127,7 +129,7 @@ pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     }
     let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX, CORRUPT_SUFFIX];
     !entry.is_directory
-        && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, CAP_NAME].contains(&name)
+        && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, PROGRESS_NAME, CAP_NAME].contains(&name)
             || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))
 }
 

@@ -73,8 +73,7 @@ impl Log {
             size: segment.size,
             generation: self.generation,
             log_start_offset: self.log_start_offset,
-            compacted_upto: self.compacted_upto,
-            is_compacted: self.config.compact,
+            is_compacted: self.may_be_compacted(),
             is_incomplete: segment.is_incomplete,
             is_before_gap: segment.is_before_gap || end - base_offset > i64::from(i32::MAX),
             index_interval_bytes: self.config.index_interval_bytes,
@@ -123,15 +122,16 @@ impl Log {
         let Some(segment) = repaired.segment.take() else { return Ok(false) };
         self.storage.reserve_files()?;
         self.forget_journalled(repair.target.offsets.end)?;
+        if !repair.restores_original() {
+            // The fetched batches may have records that compaction had removed from this replica, and lack others.
+            let forgotten = self.forget_progress(repair.base_offset());
+            self.take_offline_unless_transient(forgotten)?;
+            self.harmless_gaps.exclude_below(repair.target.offsets.end);
+        }
         let rebuilds = repair.target.is_incomplete || !repair.restores_original();
         let swapped = self.replace_segment(index, segment, &repaired.path, rebuilds);
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
-        if !repair.restores_original() {
-            // Compact the segment again. The repair may have brought back records that compaction had already removed
-            // from this replica.
-            self.compacted_upto = self.compacted_upto.min(repair.base_offset());
-        }
         Ok(true)
     }
 

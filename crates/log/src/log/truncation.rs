@@ -182,6 +182,7 @@ impl Log {
     fn forget_compaction_past(&mut self, new_end: Offset) {
         self.checkpointed_recovery_point = self.checkpointed_recovery_point.min(new_end);
         self.compacted_upto = self.compacted_upto.min(new_end);
+        self.harmless_gaps.truncate(new_end);
     }
 
     /// Makes a truncation to `new_end` crash-safe. Call it before the truncation, to invalidate everything on disk that
@@ -193,6 +194,7 @@ impl Log {
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
             self.cap_checkpoints(new_end.max(0), log_start.max(0))?;
         }
+        self.forget_progress(new_end)?;
         let mut any = false;
         for snapshot in list_snapshots(&self.storage)?.into_iter().filter(|snapshot| *snapshot > new_end) {
             remove_snapshot(&self.storage, snapshot)?;

@@ -34,7 +34,6 @@ pub(crate) struct RepairTarget {
     pub(crate) size: u64,
     pub(crate) generation: u64,
     pub(crate) log_start_offset: Offset,
-    pub(crate) compacted_upto: Offset,
     pub(crate) is_compacted: bool,
     pub(crate) is_incomplete: bool,
     /// Whether the log is known to skip offsets between this segment's last batch and the next segment. If so, the
@@ -228,9 +227,8 @@ impl SegmentRepair {
     /// log still needs, or kept a record whose tombstone this log has removed.
     pub fn restores_original(&self) -> bool {
         let target = &self.target;
-        !target.is_compacted
-            || self.size() == target.size
-            || (self.has_all_records && target.offsets.start >= target.compacted_upto)
+        // The file of an incomplete segment may have lost its end, so an equal size does not prove that nothing is lacking.
+        !target.is_compacted || (self.size() == target.size && (self.has_all_records || !target.is_incomplete))
     }
 
     /// Fills missing ranges with local batches whose only defect is a wrong leader epoch, and corrects that

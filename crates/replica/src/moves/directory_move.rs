@@ -101,8 +101,14 @@ impl DirectoryMove {
 
     /// Compares the copy with the replica's log, and truncates the copy where the two diverge.
     fn compare(&mut self) -> Result<Duration, CopyError> {
-        let comparison = self.replica.compare_with(self.copy.log_end())?;
-        if self.version.is_some_and(|earlier| comparison.version.was_rewritten_since(earlier)) {
+        let copied = self.copy.log_end();
+        let comparison = self.replica.compare_with(copied)?;
+        let is_outdated = match self.version {
+            Some(earlier) => comparison.version.was_rewritten_since(earlier),
+            // The copy is from before a restart. Tombstones may have expired since, for example while its disk was missing.
+            None => comparison.may_be_compacted && copied.start < copied.end,
+        };
+        if is_outdated {
             self.copy.restart(comparison.log_start_offset, &comparison.producers)?;
         }
         self.version = Some(comparison.version);

@@ -1,11 +1,12 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, LogError, Stopped, Throttler};
-use raftsman_replication::SubscribeRequest;
-use raftsman_types::{LeaderEpoch, Offset};
+use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, Log, LogError, Stopped, Throttler};
+use raftsman_replication::SubscriptionKey;
+use raftsman_types::{ErrorCode, Offset};
 
 use super::cleanup::ActiveCompaction;
+use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
@@ -135,27 +136,15 @@ impl Partition {
         cleanup.begin_compaction(limits).map_err(|error| self.handle_log_error(error))
     }
 
-    /// Returns where the last leader epoch of a subscribing follower ends in this leader's log. Returns `None` if the
-    /// follower must discard its log and copy it again from the log start offset. That happens, for example, if
-    /// compaction may have removed tombstones or transaction markers that the follower has not received.
-    pub(super) fn epoch_end_for(
-        &self,
-        state: &ReplicaState,
-        request: &SubscribeRequest,
-    ) -> Option<(LeaderEpoch, Offset)> {
-        let follower = request.key.broker;
-        let end = request.log_end_offset;
-        let compacted = state.log.log_start_offset()..state.log.compacted_upto();
-        let is_new_copy = matches!(&state.role, Role::Leader(leader) if leader.machine.is_sole_source_of(follower));
-        if !is_new_copy && state.compaction_guard.may_have_removed_after(end, compacted) {
-            tracing::info!(
-                partition = %self.name(),
-                "broker {follower} has to copy the log again: compaction may have removed tombstones or \
-                 transaction markers after offset {end}, where its copy ends"
-            );
-            return None;
+    /// Ends a subscription, and tells the follower to copy the log again because of gaps below `compacted_upto`.
+    pub(super) fn request_recopy(&self, log: &Log, stream: &SendStream, key: SubscriptionKey, compacted_upto: Offset) {
+        let start = log.log_start_offset();
+        if self.core.findings.has_any(self.at) {
+            // The follower may have the only intact copy of some records, so it has to wait for the repair.
+            return stream.reject(key.subscription, ErrorCode::KafkaStorageError, start);
         }
-        state.log.known_end_offset_for(request.last_epoch)
+        let error = ErrorCode::OffsetOutOfRange;
+        stream.reject_with_producers(key.subscription, error, start, log.producers_below(start), Some(compacted_upto));
     }
 
     fn announce_swap(&self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<(), CompactionError> {
@@ -185,7 +174,7 @@ impl Partition {
     }
 
     fn on_compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
-        self.state.lock().log.on_compaction_finished(compaction);
+        self.with_open_log(|log| log.on_compaction_finished(compaction));
         self.queue_flush();
         let plan = compaction.plan();
         let stats = compaction.stats();
@@ -263,7 +252,7 @@ impl ReplicaState {
     pub(super) fn replicated_offset(&self) -> Offset {
         match &self.role {
             Role::Leader(leader) => leader.machine.replicated_offset(),
-            _ => self.compaction_guard.replicated_offset(),
+            _ => self.leaders_replicated_offset,
         }
     }
 }

@@ -72,7 +72,6 @@ impl Cleanup<'_> {
             return Ok(None);
         }
         let replicated_offset = state.replicated_offset();
-        state.compaction_guard.set_replicated_offset(replicated_offset);
         let begun = state.log.begin_compaction(state.high_watermark, limits, now)?;
         Ok(begun.map(|pass| ActiveCompaction { pass: pass.keeping_deletions_from(replicated_offset), policy }))
     }

@@ -6,13 +6,14 @@
 
 use std::sync::Arc;
 
-use raftsman_log::{ColdRead, ReadData, ReadError};
+use raftsman_log::{ColdRead, Log, ReadData, ReadError};
 use raftsman_records::BatchHeader;
 use raftsman_replication::{IsrProposal, SubscribeRequest};
 use raftsman_rpc::replica::BatchIdentity;
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::FetchError;
 use crate::disk::MAX_COLD_READS;
 use crate::incidents::Incident;
 
@@ -116,16 +117,31 @@ impl Partition {
         state.batches.is_loading = false;
     }
 
-    /// Like `epoch_end_for`, but also compares the follower's last batch with this log's batch at the same offset. If
-    /// they differ although their leader epoch is the same, two leaders have used that epoch. The logs then agree at
-    /// most up to the end of the previous epoch, which is returned.
+    /// If a subscribing follower seems to diverge where compaction has left a gap, returns the end of that gap.
+    pub(super) fn gap_at_divergence(
+        &self,
+        log: &Log,
+        request: &SubscribeRequest,
+    ) -> Result<Option<Offset>, FetchError> {
+        let offset = match log.known_end_offset_for(request.last_epoch) {
+            _ if request.last_epoch == LeaderEpoch::NONE => return Ok(None),
+            Some((epoch, end)) if epoch == request.last_epoch && end >= request.log_end_offset => return Ok(None),
+            Some((_, end)) => end,
+            None => log.log_start_offset(),
+        };
+        log.end_of_gap_at(offset).map_err(|error| self.on_read_error(&error))
+    }
+
+    /// Returns where a subscribing follower's last leader epoch ends in this log. Also compares the follower's last
+    /// batch with this log's batch at the same offset. If they differ although their leader epoch is the same, two
+    /// leaders have used that epoch. The logs then agree at most up to the end of the previous epoch, which is returned.
     pub(super) fn common_epoch_end(
         &self,
         state: &mut ReplicaState,
         request: &SubscribeRequest,
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
-        let (epoch, end) = self.epoch_end_for(state, request)?;
+        let (epoch, end) = state.log.known_end_offset_for(request.last_epoch)?;
         // Compare batches only if the leader epochs show no divergence, and the request is for the current leader
         // epoch. A request for another epoch is rejected anyway, and the batch that it names may have been truncated
         // since it was sent.

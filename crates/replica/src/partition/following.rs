@@ -90,7 +90,7 @@ impl Partition {
             return false;
         }
         self.core.metrics.replicated_in.add(data.records.len() as u64);
-        state.compaction_guard.set_replicated_offset(data.replicated_offset);
+        state.leaders_replicated_offset = data.replicated_offset;
         let event = FollowerEvent::Data {
             subscription: data.subscription,
             previous_offset: data.previous_offset,
@@ -123,17 +123,18 @@ impl Partition {
                 FollowerEvent::Diverging { subscription, leader_end, own: state.log.end_offset_for(epoch) }
             }
             Some(Reply::Rejected(rejected)) => {
-                let end = state.log.log_end_offset();
+                let committed = state.high_watermark;
                 if let Role::Follower(follower) = &mut state.role {
-                    follower.is_behind_compaction = rejected.compacted_upto.is_none_or(|upto| end <= upto);
+                    follower.is_behind_compaction = rejected.compacted_upto.is_none_or(|upto| committed <= upto);
                 }
                 producers = Some(rejected.producers);
                 let error = error_code(rejected.error_code);
                 let log_start_offset = rejected.log_start_offset;
-                FollowerEvent::Rejected { subscription, error, log_start_offset }
+                let compacted_upto = rejected.compacted_upto.unwrap_or(0);
+                FollowerEvent::Rejected { subscription, error, log_start_offset, compacted_upto }
             }
             Some(Reply::Watermarks(pb::Watermarks { high_watermark, log_start_offset, replicated_offset })) => {
-                state.compaction_guard.set_replicated_offset(replicated_offset);
+                state.leaders_replicated_offset = replicated_offset;
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
             // Ignore an unknown message type, which a leader of a newer release may send. This cannot stall the
@@ -364,6 +365,8 @@ impl Partition {
         }
         state.cuts += 1;
         let log = state.position();
+        // An emptied log gets the leader's batches, which may be compacted differently.
+        state.swaps += u64::from(log.start == log.end);
         state.high_watermark = state.high_watermark.clamp(log.start, log.end);
         let last_epoch = state.latest_epoch();
         let last_record_epoch = state.last_record_epoch();

@@ -125,13 +125,14 @@ impl Partition {
         let is_ready = is_online
             && matches!(state.role, Role::Leader(_))
             && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));
-        let Some(leader) = state.leader_mut().filter(|_| is_ready) else {
+        let gap_end = is_ready.then(|| self.gap_at_divergence(&state.log, &request));
+        let (Some(leader), Some(Ok(gap_end))) = (state.leader_mut(), gap_end) else {
             send_stream.reject(request.key.subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
             return;
         };
         leader.subscribers.push((request.key, Arc::clone(send_stream)));
         let epoch_end = self.common_epoch_end(&mut state, &request, last_batch);
-        self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
+        self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end, gap_end });
     }
 
     pub fn on_unsubscribe(self: &Arc<Self>, key: SubscriptionKey) {
@@ -219,8 +220,13 @@ impl Partition {
                             error,
                             log_start_offset,
                             producers,
-                            Some(state.log.compacted_upto()),
+                            Some(0),
                         );
+                    }
+                }
+                LeaderEffect::Recopy { key, compacted_upto } => {
+                    if let Some(send_stream) = leader.end(key) {
+                        self.request_recopy(&state.log, &send_stream, key, compacted_upto);
                     }
                 }
                 LeaderEffect::Forget { key } => {

@@ -187,13 +187,16 @@ impl Partition {
         moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
     }
 
-    /// Truncates a follower's log. If that removes committed records from a mirror topic's log that may have been
-    /// compacted, the whole log is emptied instead (see `truncate_committed`). Each replica decides this for itself,
-    /// because replicas compact independently.
+    /// Truncates a follower's log. If that removes committed records from a log that may have been compacted, the whole
+    /// log is emptied instead (see `truncate_committed`). Each replica decides this for itself, because replicas compact
+    /// independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
             return truncate_committed(&mut state.log, to);
+        }
+        if was_committed && state.log.may_be_compacted() && self.is_replaceable() {
+            return state.log.reset_to(state.log.log_start_offset());
         }
         state.log.truncate_to(to).map(drop)
     }

@@ -38,7 +38,7 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 use raftsman_log::{FlushTicket, Log, LogError};
-use raftsman_replication::{CompactionGuard, SubscriptionKey};
+use raftsman_replication::SubscriptionKey;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
@@ -103,9 +103,10 @@ struct ReplicaState {
     availability: Availability,
     /// How many times the log was truncated, or emptied and reset to a new offset.
     cuts: u64,
-    /// How many times segments were replaced by compaction, a repair or a move to another log directory.
+    /// How many times segments were replaced by compaction, a repair, a new copy or a move to another log directory.
     swaps: u64,
-    compaction_guard: CompactionGuard,
+    /// The last [`replicated_offset`](Leader::replicated_offset) that a leader has sent to this replica.
+    leaders_replicated_offset: Offset,
     /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
     acked_end: Offset,
     /// A metadata update that switches this leader's durability to `Written`, postponed until the records that are
@@ -186,7 +187,7 @@ impl Partition {
             settings: RwLock::new(settings),
             state: WatchedMutex::new(
                 ReplicaState {
-                    compaction_guard: CompactionGuard::new(log.compacted_upto()),
+                    leaders_replicated_offset: 0,
                     log,
                     role: Role::Idle,
                     leader_epoch: LeaderEpoch::NONE,

@@ -57,6 +57,7 @@ pub(crate) enum CopyRead {
 pub(crate) struct CopyComparison {
     pub logs: LogComparison,
     pub version: LogVersion,
+    pub may_be_compacted: bool,
     pub log_start_offset: Offset,
     /// The producer states that the copy needs if it has to be reset to `log_start_offset`.
     pub producers: Bytes,
@@ -118,7 +119,13 @@ impl Partition {
             LogComparison::OutOfRange => producers_for(log, raftsman_types::ErrorCode::OffsetOutOfRange, start),
             _ => Bytes::new(),
         };
-        Ok(CopyComparison { logs, version: state.version(), log_start_offset: start, producers })
+        Ok(CopyComparison {
+            logs,
+            version: state.version(),
+            may_be_compacted: log.may_be_compacted(),
+            log_start_offset: start,
+            producers,
+        })
     }
 
     /// Reads records for the future replica, starting at `from`. Blocks on the disk only if `may_wait` is set.

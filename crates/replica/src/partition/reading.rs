@@ -136,7 +136,7 @@ impl Partition {
         if let Some(epoch) = read.last_fetched_epoch {
             // If the log has no end offset for the client's last fetched epoch, the client has to reset its position.
             let unknown = || self.final_error(leader, FetchError::OffsetOutOfRange { start, end });
-            let known = state.log.end_offset_for(epoch).ok_or_else(unknown)?;
+            let known = self.latest_epoch_end(&state.log, epoch, read.fetch_offset)?.ok_or_else(unknown)?;
             if known.0 < epoch || known.1 < read.fetch_offset {
                 if self.certainty(leader) != Certainty::Sure {
                     return Err(FetchError::NotLeaderOrFollower);
@@ -232,7 +232,24 @@ impl Partition {
     ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
         let state = self.state.lock();
         self.serving_leader(&state, current_leader_epoch)?;
-        Ok(state.log.end_offset_for(epoch))
+        self.latest_epoch_end(&state.log, epoch, Offset::MAX)
+    }
+
+    /// Like [`Log::end_offset_for`], for a consumer at `position`. If the epoch ends in a compaction gap before that
+    /// position, returns the end of the gap, because the consumer would take an earlier offset for a truncation.
+    fn latest_epoch_end(
+        &self,
+        log: &Log,
+        epoch: LeaderEpoch,
+        position: Offset,
+    ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
+        match log.end_offset_for(epoch) {
+            Some((epoch, end)) if end < position => {
+                let gap_end = log.end_of_gap_at(end).map_err(|error| self.on_read_error(&error))?;
+                Ok(Some((epoch, gap_end.unwrap_or(end))))
+            }
+            known => Ok(known),
+        }
     }
 
     pub fn add_reader(&self, number: u32, changed: &Arc<ChangedPartitions>) {

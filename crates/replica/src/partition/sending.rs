@@ -55,9 +55,7 @@ impl StreamedReplica for Partition {
         let &FollowerRead { key, from, may_wait, .. } = read;
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return Ok(None) };
-        if !leader.subscribers.iter().any(|(other, _)| *other == key) {
-            return Ok(None);
-        }
+        let Some(send_stream) = leader.subscriber(key) else { return Ok(None) };
         let end = state.log.log_end_offset();
         if from >= end {
             return Ok(None);
@@ -76,6 +74,12 @@ impl StreamedReplica for Partition {
             Ok(mut read) => {
                 limit_offset_range(&mut read, from);
                 let records = join(read.chunks);
+                if leader.machine.may_need_expired_deletions(key, from)
+                    && state.log.may_lack_deletions(from, &records, leader.machine.epoch_start_offset())
+                {
+                    self.request_recopy(&state.log, send_stream, key, read.next_offset);
+                    return Ok(None);
+                }
                 self.core.metrics.replicated_out.add(records.len() as u64);
                 if limit.counts {
                     self.core.throttle.spend(ThrottledSide::Leader, records.len(), self.core.now());
@@ -93,19 +97,15 @@ impl StreamedReplica for Partition {
                 }))
             }
             Err(error) => {
-                let send_stream =
-                    leader.subscribers.iter().find(|(other, _)| *other == key).map(|(_, s)| Arc::clone(s));
+                let send_stream = Arc::clone(send_stream);
                 let code = error.error_code();
                 let log_start_offset = state.log.log_start_offset();
                 let producers = producers_for(&state.log, code, log_start_offset);
                 drop(state);
                 self.on_read_error(&error);
-                if let Some(send_stream) = send_stream {
-                    // The read failed, so reject the subscription, which makes the follower subscribe again. If the
-                    // follower asked for an offset below the log start offset, the rejection tells it where the log
-                    // starts.
-                    send_stream.reject_with_producers(key.subscription, code, log_start_offset, producers, None);
-                }
+                // The read failed, so reject the subscription, which makes the follower subscribe again. If the follower
+                // asked for an offset below the log start offset, the rejection tells it where the log starts.
+                send_stream.reject_with_producers(key.subscription, code, log_start_offset, producers, None);
                 Ok(None)
             }
         }

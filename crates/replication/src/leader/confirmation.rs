@@ -123,7 +123,7 @@ mod tests {
             flushed_offset: 0,
             log_start_offset: 0,
         };
-        step(leader, LeaderEvent::Subscribed { request, log_start_offset: 0, epoch_end: None });
+        step(leader, LeaderEvent::Subscribed { request, log_start_offset: 0, epoch_end: None, gap_end: None });
     }
 
     /// Broker 2 has responded to a probe sent at 200 ms, broker 3 to one sent at 300 ms.

@@ -53,6 +53,9 @@ pub enum LeaderEffect {
         /// The leader's log start offset. A follower that is out of range restarts its log at this offset.
         log_start_offset: Offset,
     },
+    /// Tell the follower to copy the log again, because compaction has removed batches below `compacted_upto` that are
+    /// needed to compare the logs. The subscription is over.
+    Recopy { key: SubscriptionKey, compacted_upto: Offset },
     /// Stop sending for this subscription. The follower needs no notice, because it has ended or replaced the
     /// subscription itself.
     Forget { key: SubscriptionKey },

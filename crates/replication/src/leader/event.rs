@@ -100,6 +100,8 @@ pub enum LeaderEvent {
         log_start_offset: Offset,
         /// The largest epoch in the leader's log that is at most `request.last_epoch`, and that epoch's end offset.
         epoch_end: Option<(LeaderEpoch, Offset)>,
+        /// Set if compaction has left a gap where the follower's last epoch ends. The epoch may end as late as this.
+        gap_end: Option<Offset>,
     },
     /// A follower reports which records it has.
     Acked {

@@ -1,5 +1,6 @@
 //! The state machine of a partition's leader.
 
+mod compaction;
 mod confirmation;
 mod effect;
 mod event;
@@ -155,21 +156,6 @@ impl Leader {
         self.low_watermark
     }
 
-    /// Returns the lowest flushed offset of all followers, in sync or not, capped at the high watermark. Every replica
-    /// has the tombstones below this offset, so compaction may remove them. Returns 0 until every follower has reported
-    /// its offset to this leader.
-    pub fn replicated_offset(&self) -> Offset {
-        let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
-        followers
-            .map(|replica| replica.stored_offset(Durability::Flushed).unwrap_or(0))
-            .fold(self.high_watermark, Offset::min)
-    }
-
-    /// Whether `follower` got all its records from this leader: it subscribed with an empty log and is still a replica.
-    pub fn is_sole_source_of(&self, follower: BrokerId) -> bool {
-        self.replicas.iter().any(|replica| replica.broker == follower && replica.began_empty)
-    }
-
     pub fn isr(&self) -> &Isr {
         &self.isr
     }
@@ -194,9 +180,9 @@ impl Leader {
         match event {
             LeaderEvent::Appended { log_end_offset } => self.on_append(now, log_end_offset, effects),
             LeaderEvent::Flushed { flushed_offset } => self.on_flush(now, flushed_offset, effects),
-            LeaderEvent::Subscribed { request, log_start_offset, epoch_end } => {
+            LeaderEvent::Subscribed { request, log_start_offset, epoch_end, gap_end } => {
                 self.log.start = log_start_offset;
-                self.on_subscribe(now, request, epoch_end, effects);
+                self.on_subscribe(now, request, epoch_end, gap_end, effects);
             }
             LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset } => {
                 self.on_ack(now, key, written_offset, flushed_offset, log_start_offset, effects);
@@ -258,6 +244,7 @@ impl Leader {
         now: MonotonicTime,
         request: SubscribeRequest,
         epoch_end: Option<(LeaderEpoch, Offset)>,
+        gap_end: Option<Offset>,
         effects: &mut Vec<LeaderEffect>,
     ) {
         let key = request.key;
@@ -277,6 +264,10 @@ impl Leader {
         let log = LeaderLog { start: self.log.start, end: self.log.end, epoch_end };
         match epochs::compare(follower, log) {
             LogComparison::Agree => {}
+            // The logs cannot be compared within a gap, and a truncation there could remove committed tombstones.
+            _ if gap_end.is_some() && !self.is_electable(key) => {
+                return effects.extend(gap_end.map(|compacted_upto| LeaderEffect::Recopy { key, compacted_upto }));
+            }
             LogComparison::Diverging { epoch, end } => {
                 return effects.push(LeaderEffect::Diverge { key, epoch, end_offset: end });
             }
@@ -288,7 +279,9 @@ impl Leader {
         let durability = self.durability;
         let log_end = self.log.end;
         let Some(replica) = self.replica_mut(key.broker) else { return };
-        replica.began_empty |= request.log_end_offset == log_start_offset;
+        if request.log_end_offset == log_start_offset {
+            replica.began_empty_in = Some(key.broker_epoch);
+        }
         let flushed = request.flushed_offset.min(request.log_end_offset);
         replica.on_subscribe(key, request.log_end_offset, flushed, request.log_start_offset);
         replica.observe(durability, log_end, now);

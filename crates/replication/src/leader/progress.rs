@@ -33,8 +33,9 @@ pub(super) struct ReplicaProgress {
     joins_until: Option<MonotonicTime>,
     /// Whether the replica's disk was full when it last reported.
     pub disk_full: bool,
-    /// Whether the replica has subscribed to this leader with an empty log.
-    pub began_empty: bool,
+    /// The broker epoch in which the replica has subscribed to this leader with an empty log. After a restart, the
+    /// broker may have other files.
+    pub began_empty_in: Option<BrokerEpoch>,
     /// When the replica may be proposed for the ISR again.
     pub blocked_until: MonotonicTime,
 }
@@ -88,7 +89,7 @@ impl ReplicaProgress {
             last_span: None,
             joins_until: None,
             disk_full: false,
-            began_empty: false,
+            began_empty_in: None,
             blocked_until: MonotonicTime::default(),
         }
     }

@@ -1,0 +1,98 @@
+//! What a log knows about its earlier compactions.
+//!
+//! `cleaner-offset-checkpoint` says how far the log was compacted, but not by whom. Releases before 0.4.0 could leave a
+//! key's old value before its tombstone, so the key came back when the tombstone expired. The cleaner therefore takes
+//! records for compacted only if the log's own progress file says so too. Without that file, it starts from the beginning.
+
+use raftsman_records::BatchHeader;
+use raftsman_types::Offset;
+
+use super::Log;
+use super::partition_files::PROGRESS_NAME;
+use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
+use crate::checkpoint::{format_checkpoint, parse_checkpoint};
+use crate::error::{IoContext, LogError, ReadError, StorageError};
+
+impl Log {
+    /// Returns the offset up to which the log is compacted: its entry in the directory's `cleaner-offset-checkpoint`.
+    pub fn compacted_upto(&self) -> Offset {
+        self.compacted_upto
+    }
+
+    /// Returns whether the topic is compacted, or this log has records from a time when it was.
+    pub fn may_be_compacted(&self) -> bool {
+        self.config.compact || self.compacted_upto > self.log_start_offset
+    }
+
+    /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at
+    /// the recovery point, because the log may have been truncated and appended to after the checkpoint was written.
+    pub fn restore_compacted_upto(&mut self, offset: Offset) {
+        self.compacted_upto = offset.min(self.checkpointed_recovery_point);
+        if self.compacted_upto > 0 {
+            match self.read_progress() {
+                Ok(progress) => self.first_dirty = progress.min(self.compacted_upto),
+                Err(error) => tracing::warn!(%error, "the log will be compacted from its start"),
+            }
+        }
+    }
+
+    /// Returns whether a tombstone or transaction marker may have expired among `batches`, which were just read from
+    /// offset `from` on. A replica that has older records must not append such batches, because it would keep deleted
+    /// keys and open transactions. This replica leads since offset `epoch_start`: no replica has ever had records in a
+    /// gap that the leader of a mirror topic has appended.
+    pub fn may_lack_deletions(&self, from: Offset, batches: &[u8], epoch_start: Offset) -> bool {
+        self.harmless_gaps.may_lack_deletions(from, batches, epoch_start)
+    }
+
+    /// If compaction has left no batch at `offset`, returns the offset of the next batch. May wait for the disk.
+    ///
+    /// Kafka and releases before 0.4.0 leave such gaps between leader epochs. A copy of their logs records the earliest
+    /// possible start of the later epoch, but the true start may be anywhere in the gap.
+    ///
+    /// # Errors
+    /// As for [`Log::read`].
+    pub fn end_of_gap_at(&self, offset: Offset) -> Result<Option<Offset>, ReadError> {
+        if !self.may_be_compacted() || !(self.log_start_offset..self.log_end_offset).contains(&offset) {
+            return Ok(None);
+        }
+        let read = self.read(offset, 1, self.log_end_offset, true)?;
+        let next = read.chunks.first().and_then(|chunk| BatchHeader::parse(chunk).ok());
+        Ok(next.map(|header| header.base_offset).filter(|base_offset| *base_offset > offset))
+    }
+
+    fn read_progress(&self) -> Result<Offset, LogError> {
+        let path = self.storage.directory.join(PROGRESS_NAME);
+        let Some(bytes) = read_small(&*self.storage.fs, &path)? else { return Ok(0) };
+        let offsets = parse_checkpoint(&path, &bytes, |words| words.first()?.parse().ok())?;
+        Ok(offsets.first().copied().unwrap_or(0))
+    }
+
+    /// Records that no record below `end` is replaced by another one below `end`.
+    pub(super) fn record_progress(&mut self, end: Offset) {
+        self.first_dirty = end.min(self.checkpointed_recovery_point);
+        self.compacted_upto = self.compacted_upto.max(self.first_dirty);
+        let path = self.storage.directory.join(PROGRESS_NAME);
+        let text = format_checkpoint([self.first_dirty].into_iter());
+        match write_renamed(&*self.storage.fs, &path, text.as_bytes(), false) {
+            Ok(()) => {
+                self.unsynced_side_files.push(path);
+                self.names_changed += 1;
+            }
+            Err(error) => tracing::warn!(%error, "the last compaction will be repeated after a restart"),
+        }
+    }
+
+    /// Makes the cleaner start from the beginning if it may have compacted records at or after `offset`. Call this before
+    /// those records are replaced.
+    pub(super) fn forget_progress(&mut self, offset: Offset) -> Result<(), StorageError> {
+        let path = self.storage.directory.join(PROGRESS_NAME);
+        if offset < self.first_dirty {
+            self.first_dirty = 0;
+        }
+        if self.first_dirty == 0 && self.storage.fs.exists(&path).context("check", &path)? {
+            remove_if_exists(&*self.storage.fs, &path)?;
+            self.storage.sync_directory()?;
+        }
+        Ok(())
+    }
+}
