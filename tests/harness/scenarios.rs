@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use raftsman_log::sim::Feature;
 use raftsman_testkit::simulation::{Fault, Scenario};
 
 /// A failing seed prints its scenario, and that text must replay it.
@@ -23,6 +24,7 @@ fn a_scenario_is_read_as_it_was_written() {
         transactional: 3,
         copiers: 2,
         share_groups: 1,
+        changelog: vec![Feature::Tombstones, Feature::Tiering],
         reshapes: true,
         administers: true,
         moves: true,

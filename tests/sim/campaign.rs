@@ -1,10 +1,12 @@
 //! The program of `cargo xtask sim`: runs seeds or scenarios of the simulator.
 
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::{ArgGroup, Parser};
+use raftsman_log::sim::{Feature, PairCoverage};
 use raftsman_testkit::simulation::{RunReport, Scenario, run, shrink};
 
 #[derive(Parser)]
@@ -13,6 +15,12 @@ struct Arguments {
     /// Run this many seeds
     #[arg(long, group = "what")]
     seeds: Option<u64>,
+    /// Run seeds for this many minutes
+    #[arg(long, group = "what")]
+    minutes: Option<u64>,
+    /// Give every seed the changelog workload, and no other
+    #[arg(long)]
+    changelog: bool,
     /// The first of the seeds
     #[arg(long, default_value_t = 0)]
     from: u64,
@@ -38,18 +46,49 @@ struct Arguments {
 
 /// How many scenarios are tried to shrink one.
 const SHRINK_RUNS: u32 = 300;
+/// A run of at least this many seeds fails if two features never met in a partition.
+const LONG_RUN_SEEDS: u64 = 500;
+
+impl Arguments {
+    fn scenario_of(&self, seed: u64) -> Scenario {
+        if self.changelog { Scenario::only_changelog(seed) } else { Scenario::from_seed(seed) }
+    }
+}
+
+#[derive(Default)]
+struct Totals {
+    seeds: u64,
+    failed: u64,
+    events: u64,
+    faults: u64,
+    acked: u64,
+    repairs: u64,
+    coverage: PairCoverage,
+}
+
+impl Totals {
+    fn add(&mut self, report: &RunReport) {
+        self.seeds += 1;
+        self.failed += u64::from(report.violation.is_some());
+        self.events += report.events;
+        self.faults += u64::from(report.faults);
+        self.acked += report.acked;
+        self.repairs += report.repairs;
+        self.coverage.merge(&report.coverage);
+    }
+}
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let has_passed = if let Some(scenario) = arguments.scenario.or(arguments.seed.map(Scenario::from_seed)) {
+    let single = arguments.scenario.clone().or(arguments.seed.map(|seed| arguments.scenario_of(seed)));
+    let has_passed = if let Some(scenario) = single {
         one(&scenario, arguments.trace)
     } else if let Some(seed) = arguments.shrink {
-        let small = shrink(&Scenario::from_seed(seed), SHRINK_RUNS);
+        let small = shrink(&arguments.scenario_of(seed), SHRINK_RUNS);
         println!("cargo xtask sim --scenario \"{small}\"");
         one(&small, false)
     } else {
-        let seeds = arguments.seeds.expect("clap requires one option of the group");
-        many(arguments.from, seeds, arguments.jobs, arguments.until_failure)
+        many(&arguments)
     };
     if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -62,50 +101,67 @@ fn one(scenario: &Scenario, shows: bool) -> bool {
     }
     let report = run(scenario, shows);
     println!("{scenario}");
-    let RunReport { trace_hash, events, faults, acked, read, blocks_read, undeletes, rollbacks, demotions, violation } =
-        report;
+    let RunReport {
+        trace_hash,
+        events,
+        faults,
+        acked,
+        read,
+        blocks_read,
+        undeletes,
+        rollbacks,
+        demotions,
+        repairs,
+        ..
+    } = report;
     println!(
-        "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, {undeletes} undeletes, {rollbacks} returns with old data, {demotions} demotions, trace {trace_hash:016x}"
+        "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, {undeletes} undeletes, {rollbacks} returns with old data, {demotions} demotions, {repairs} repairs, trace {trace_hash:016x}"
     );
-    if let Some(violation) = &violation {
+    println!("{}", report.coverage);
+    if let Some(violation) = &report.violation {
         println!("{violation}");
     }
-    violation.is_none()
+    report.violation.is_none()
 }
 
-fn many(from: u64, seeds: u64, jobs: u64, stops: bool) -> bool {
-    let (next, failed, acked) = (AtomicU64::new(from), AtomicU64::new(0), AtomicU64::new(0));
-    let (events, faults) = (AtomicU64::new(0), AtomicU64::new(0));
-    let began = Instant::now();
+fn many(arguments: &Arguments) -> bool {
+    let from = arguments.from;
+    let (next, totals, began) = (AtomicU64::new(from), Mutex::new(Totals::default()), Instant::now());
+    let totals = || totals.lock().expect("no thread panics with the lock");
+    let is_over = |seed| {
+        arguments.seeds.is_some_and(|seeds| seed - from >= seeds)
+            || arguments.minutes.is_some_and(|minutes| began.elapsed() >= Duration::from_secs(60 * minutes))
+            || arguments.until_failure && totals().failed > 0
+    };
+    let option = if arguments.changelog { " --changelog" } else { "" };
     // A panic is reported as a violation, so its own message is not needed.
     std::panic::set_hook(Box::new(|_| {}));
     std::thread::scope(|scope| {
-        for _ in 0..jobs.max(1) {
+        for _ in 0..arguments.jobs.max(1) {
             scope.spawn(|| {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= from + seeds || stops && failed.load(Ordering::Relaxed) > 0 {
+                    if is_over(seed) {
                         return;
                     }
-                    let report = run(&Scenario::from_seed(seed), false);
-                    acked.fetch_add(report.acked, Ordering::Relaxed);
-                    events.fetch_add(report.events, Ordering::Relaxed);
-                    faults.fetch_add(report.faults.into(), Ordering::Relaxed);
+                    let report = run(&arguments.scenario_of(seed), false);
+                    totals().add(&report);
                     if let Some(violation) = report.violation {
-                        failed.fetch_add(1, Ordering::Relaxed);
-                        println!("seed {seed}: {violation}\n  replay: cargo xtask sim --seed {seed} --trace");
+                        println!("seed {seed}: {violation}\n  replay: cargo xtask sim{option} --seed {seed} --trace");
                     }
                 }
             });
         }
     });
-    let failed = failed.into_inner();
+    let Totals { seeds, failed, events, faults, acked, repairs, coverage } = std::mem::take(&mut *totals());
+    println!("{coverage}");
+    let missing = coverage.missing(&Feature::ALL);
+    if !missing.is_empty() {
+        println!("These features never met: {missing:?}");
+    }
     println!(
-        "{seeds} seeds from {from}: {failed} broke a rule; {} events, {} faults, {} records acknowledged, {:.1} s",
-        events.into_inner(),
-        faults.into_inner(),
-        acked.into_inner(),
+        "{seeds} seeds from {from}: {failed} broke a rule; {events} events, {faults} faults, {repairs} repairs, {acked} records acknowledged, {:.1} s",
         began.elapsed().as_secs_f64()
     );
-    failed == 0
+    failed == 0 && (missing.is_empty() || seeds < LONG_RUN_SEEDS)
 }

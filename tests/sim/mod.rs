@@ -1,6 +1,7 @@
 //! Runs the product's code in the simulator, with a simulated scheduler, network and disk. A seed
 //! determines each run.
 
+mod changelog;
 mod old_data;
 mod queues;
 mod reconfiguration;

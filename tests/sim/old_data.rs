@@ -8,7 +8,7 @@ use raftsman_testkit::simulation::{Fault, Scenario, run};
 fn check_all(seeds: Range<u64>, faults: &[Fault]) {
     let mut rollbacks = 0;
     for seed in seeds {
-        let plain = Scenario { groups: 0, share_groups: 0, transactional: 0, copiers: 0, ..Scenario::from_seed(seed) };
+        let plain = Scenario { groups: 0, share_groups: 0, transactional: 0, copiers: 0, ..Scenario::basic(seed) };
         let scenario = Scenario {
             faults: faults.to_vec(),
             fault_interval: Duration::from_millis(400),

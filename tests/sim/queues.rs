@@ -8,7 +8,7 @@ use raftsman_testkit::simulation::{Fault, Scenario, run};
 fn check(seed: u64) {
     let workload = "share_groups=2 topics=1 partitions=1 producers=1 consumers=0 groups=0 transactional=0 copiers=0";
     let mut scenario: Scenario =
-        format!("seed={seed} {workload} unclean=false").parse().expect("the scenario is valid");
+        format!("{} {workload} unclean=false", Scenario::basic(seed)).parse().expect("the scenario is valid");
     scenario.stormy = Duration::from_secs(12);
     scenario.fault_interval = Duration::from_millis(600);
     scenario.faults = vec![Fault::Kill, Fault::CutFromPeers, Fault::Pause, Fault::BreakConnection];

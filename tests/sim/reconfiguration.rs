@@ -7,7 +7,7 @@ use raftsman_testkit::simulation::{Scenario, run};
 fn check_all(seeds: Range<u64>) {
     let mut undeletes = 0;
     for seed in seeds {
-        let plain = Scenario { groups: 0, share_groups: 0, transactional: 0, copiers: 0, ..Scenario::from_seed(seed) };
+        let plain = Scenario { groups: 0, share_groups: 0, transactional: 0, copiers: 0, ..Scenario::basic(seed) };
         let scenario = Scenario { reconfigures: true, living: true, tiered: false, unclean: false, topics: 1, ..plain };
         let report = run(&scenario, false);
         assert_eq!(report.violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");

@@ -22,13 +22,13 @@ fn only_slow(seed: u64) -> Scenario {
         stormy: Duration::from_secs(12),
         fault_interval: Duration::from_secs(4),
         faults: Fault::SLOW_NODES.to_vec(),
-        ..Scenario::from_seed(seed)
+        ..Scenario::basic(seed)
     }
 }
 
 /// The seed's own workload and some of its faults. Half of the faults are slow nodes.
 fn slow_and_failing(seed: u64) -> Scenario {
-    let plain = Scenario::from_seed(seed);
+    let plain = Scenario::basic(seed);
     let others = plain.faults.iter().cycle().skip(seed as usize).take(4);
     let faults = others.chain(Fault::SLOW_NODES).chain(Fault::SLOW_NODES).copied().collect();
     Scenario {

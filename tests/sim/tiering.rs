@@ -6,7 +6,7 @@ use raftsman_testkit::simulation::{Fault, RunReport, Scenario, run};
 
 /// Tiered topics, one of them with transactions.
 fn tiered(seed: u64) -> Scenario {
-    let plain = Scenario { copiers: 0, groups: 0, share_groups: 0, ..Scenario::from_seed(seed) };
+    let plain = Scenario { copiers: 0, groups: 0, share_groups: 0, ..Scenario::basic(seed) };
     Scenario { tiered: true, bucket_fails: true, transactional: 2, outlives_controllers: false, ..plain }
 }
 
@@ -31,7 +31,7 @@ fn unclean(seed: u64) -> Scenario {
 
 /// Backups of all topics, with compaction and DeleteRecords.
 fn backed_up(seed: u64) -> Scenario {
-    Scenario { tiered: true, backups: true, living: true, ..Scenario::from_seed(seed) }
+    Scenario { tiered: true, backups: true, living: true, ..Scenario::basic(seed) }
 }
 
 fn check(scenario: &Scenario) -> RunReport {

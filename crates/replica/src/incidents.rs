@@ -146,6 +146,8 @@ pub(crate) const REPLICA_MISSING: &str = "this broker's replicas, or their log d
 pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete, but this broker has records; start the brokers \
     of all replicas; only if some are lost, run kafka-leader-election --election-type unclean, which elects the most \
     complete running replica";
+pub(crate) const EMPTY_LEADER: &str =
+    "their leaders have none of their records, as after an unclean election of an empty replica";
 const RETAINED: &str = "the replicas stay until deletion is resumed, and then become *-stray; to use them, reassign the partitions to this broker";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
 /// The cause of [`Incident::LeftIsr`] in a controlled shutdown. It is logged at INFO level, unless the ISR falls
@@ -186,6 +188,15 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
+    /// Returns a line that is about to be logged and says that a leader lacks committed records, if there is one.
+    pub fn pending_loss(&self) -> Option<String> {
+        self.tallies.lock().iter().find_map(|(incident, count)| {
+            let is_loss =
+                matches!(incident, Incident::Truncated { committed: true, .. } | Incident::SetAside(EMPTY_LEADER));
+            is_loss.then(|| incident.line(&count.partitions()))
+        })
+    }
+
     /// Records why `broker` left ISRs. `cause` replaces the generic cause in the broker's `LeftIsr` incidents that have
     /// not been logged yet.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {

@@ -16,6 +16,7 @@ use crate::config::CleanerConfig;
 use crate::manager::{Drivers, Replicas};
 use crate::partition::core::{Core, FetchStream};
 use crate::partition::isr_queue;
+use crate::repair::{RepairIo, TokioIo};
 use crate::scrub::schedule::ScrubSettings;
 use crate::streams::dialer;
 
@@ -54,6 +55,10 @@ impl Threads {
 }
 
 impl Drivers for Threads {
+    fn repair_io(&self) -> Arc<dyn RepairIo> {
+        Arc::new(TokioIo)
+    }
+
     fn has_threads(&self) -> bool {
         true
     }

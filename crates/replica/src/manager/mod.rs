@@ -33,6 +33,7 @@ use crate::disk::log_memory::LogMemory;
 use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory, FetchStream};
+use crate::repair::RepairIo;
 use crate::requests::unavailable::ReplicaUnavailable;
 use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::{
@@ -95,6 +96,8 @@ pub(crate) trait Drivers: Send + Sync {
     fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
         Ok(())
     }
+
+    fn repair_io(&self) -> Arc<dyn RepairIo>;
 
     /// Whether work may run on several threads at the same time.
     fn has_threads(&self) -> bool {

@@ -43,8 +43,7 @@ impl ReplicaManager {
     ) -> Option<Arc<Partition>> {
         let core = &self.inner.core;
         let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
-        // Do not open the replica in a simulation, which has no threads and so would never repair it.
-        if !is_elected || !self.inner.drivers.has_threads() {
+        if !is_elected {
             return None;
         }
         let mut corrupt = self.inner.corrupt.lock();

@@ -128,7 +128,7 @@ impl ReplicaManager {
         let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return };
         // Check each replica again, because new metadata may have changed its role since its divergence was found.
         let is_unchanged = |replica: &&Arc<Partition>| self.is_ready_for_replacement(replica);
-        let reason = "their leaders have none of their records, as after an unclean election of an empty replica";
+        let reason = crate::incidents::EMPTY_LEADER;
         self.set_aside(diverged.iter().filter(is_unchanged).map(|replica| replica.at).collect(), reason);
         self.apply_states(&diverged.iter().map(|replica| replica.at).collect(), &image);
     }

@@ -12,7 +12,6 @@ use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, StableSort};
 
-use super::blocking;
 use super::peers::{PAGE_BYTES, Peer};
 use crate::ReplicaManager;
 use crate::corruption::{Obstacle, SegmentKey};
@@ -94,7 +93,7 @@ impl Attempt<'_> {
         let Some(partition) = self.manager.inner.partitions.read().get(&at).cloned() else { return Ok(None) };
         let replica = Arc::clone(&partition);
         let earlier = self.repair.clone();
-        let located = blocking(move || {
+        let located = self.manager.blocking(move || {
             let has_settings = replica.snapshot().leader_epoch != LeaderEpoch::NONE;
             replica.with_open_log(|log| {
                 let earlier = earlier.filter(|repair| log.update_repair(&mut repair.lock()));
@@ -111,7 +110,7 @@ impl Attempt<'_> {
         let state = state.ok_or_else(|| waiting("the broker has no current metadata"))?;
         if self.repair.is_none() {
             let replica = Arc::clone(&partition);
-            let scanned = blocking(move || scan(&replica, base_offset)).await;
+            let scanned = self.manager.blocking(move || scan(&replica, base_offset)).await;
             self.repair =
                 scanned.map_err(|error| self.on_error(&partition, &error))?.map(|it| Arc::new(Mutex::new(it)));
         }
@@ -153,7 +152,7 @@ impl Attempt<'_> {
         let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
         others.stable_sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
-            let mut peer = Peer::new(core, id);
+            let mut peer = Peer::new(self.manager, id);
             let mut wanted = target.repair.lock().missing();
             // Even if no offsets are missing, request an empty range to learn whether the peer's replica is intact. A
             // leader transfers its leadership only to an intact peer, and a follower copies the whole log only from an
@@ -249,7 +248,7 @@ impl Attempt<'_> {
         let repair = Arc::clone(&target.repair);
         let core = Arc::clone(&self.manager.inner.core);
         let size = repair.lock().size();
-        let swapped = blocking(move || {
+        let swapped = self.manager.blocking(move || {
             if !partition.directory().fits_above_reserve(size) {
                 return Ok(None);
             }
@@ -269,7 +268,8 @@ impl Attempt<'_> {
         work: impl FnOnce(&mut SegmentRepair) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Obstacle> {
         let repair = Arc::clone(&target.repair);
-        blocking(move || work(&mut repair.lock()))
+        self.manager
+            .blocking(move || work(&mut repair.lock()))
             .await
             .map_err(|error| self.on_error(&target.partition, &error.into()))
     }

@@ -6,6 +6,7 @@
 //! they expire. [`objects`] repairs tiered storage.
 
 mod attempt;
+mod io;
 mod objects;
 mod peers;
 mod quarantine;
@@ -19,6 +20,8 @@ use std::time::Duration;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use self::attempt::Attempt;
+pub(crate) use self::io::{RepairIo, TokioIo};
+pub(crate) use self::peers::Connection;
 use crate::ReplicaManager;
 use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
 use crate::manager::Replicas;
@@ -37,13 +40,15 @@ pub struct SkipOutcome {
 
 /// Repairs corrupt segments and objects until the replicas are shut down or dropped.
 pub(crate) async fn drive(core: Arc<Core>, inner: Weak<Replicas>) {
+    let Some(io) = inner.upgrade().map(|inner| inner.drivers.repair_io()) else { return };
     tokio::select! {
-        () = drive_segments(&core, &inner) => {}
-        () = objects::drive(&core, &inner) => {}
+        biased;
+        () = drive_segments(&core, &inner, &io) => {}
+        () = objects::drive(&core, &inner, &io) => {}
     }
 }
 
-async fn drive_segments(core: &Core, inner: &Weak<Replicas>) {
+async fn drive_segments(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn RepairIo>) {
     let mut review_at = core.now();
     while let Some(inner) = inner.upgrade() {
         let manager = ReplicaManager { inner };
@@ -53,23 +58,15 @@ async fn drive_segments(core: &Core, inner: &Weak<Replicas>) {
         let has_quarantine = manager.has_quarantine();
         if has_quarantine && review_at <= core.now() {
             review_at = core.now() + QUARANTINE_INTERVAL;
-            let manager = manager.clone();
-            blocking(move || manager.review_quarantine()).await;
+            let reviewer = manager.clone();
+            manager.blocking(move || reviewer.review_quarantine()).await;
         }
         drop(manager);
         let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(has_quarantine.then_some(review_at));
         match due.min() {
-            Some(due) => drop(tokio::time::timeout(due.since(core.now()), core.findings.wake.notified()).await),
+            Some(due) => drop(io.timeout(core, due.since(core.now()), core.findings.wake.notified()).await),
             None => core.findings.wake.notified().await,
         }
-    }
-}
-
-/// Runs work that may wait for a disk. Never returns if the runtime is shutting down.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(outcome) => outcome,
-        Err(_) => std::future::pending().await,
     }
 }
 

@@ -9,7 +9,7 @@ use raftsman_tiering::{Examined, ObjectRepair};
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use super::peers::Peer;
-use super::{SkipOutcome, blocking};
+use super::{RepairIo, SkipOutcome};
 use crate::ReplicaManager;
 use crate::corruption::{Corruption, Obstacle, list_ranges};
 use crate::manager::Replicas;
@@ -18,7 +18,7 @@ use crate::partition::core::Core;
 
 /// Repairs corrupt objects in tiered storage, each when its next attempt is due. This loop is separate from the repair
 /// of local segments, so that an object storage outage does not delay that repair.
-pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>) {
+pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn RepairIo>) {
     let findings = &core.object_findings;
     loop {
         match findings.next_due() {
@@ -29,7 +29,7 @@ pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>) {
                     manager.postpone(findings, (at, offset), Obstacle::Waiting(reason));
                 }
             }
-            Some((due, _)) => drop(tokio::time::timeout(due.since(core.now()), findings.wake.notified()).await),
+            Some((due, _)) => drop(io.timeout(core, due.since(core.now()), findings.wake.notified()).await),
             None => findings.wake.notified().await,
         }
     }
@@ -133,12 +133,12 @@ impl ReplicaManager {
     /// Asks broker `id` for the offsets that `repair` is missing. `id` may be this broker.
     async fn fill_object(&self, at: TopicIdPartition, repair: &mut ObjectRepair, id: BrokerId) -> Result<(), String> {
         let core = &self.inner.core;
-        let mut peer = Peer::new(core, id);
+        let mut peer = Peer::new(self, id);
         let mut wanted = if repair.is_piece() { repair.missing() } else { Vec::new() };
         while let Some(Range { start, end }) = wanted.pop() {
             let manager = self.clone();
             let response = match id == core.me() {
-                true => blocking(move || manager.read_range(at, start..end)).await?,
+                true => self.blocking(move || manager.read_range(at, start..end)).await?,
                 false => peer.read(at, start..end).await?,
             };
             let Some(copy) = response.copy.filter(|copy| copy.offsets.end > start) else { continue };

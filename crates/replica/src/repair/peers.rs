@@ -12,7 +12,6 @@ use raftsman_types::{BrokerId, Offset, TopicId, TopicIdPartition};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use super::blocking;
 use crate::partition::core::Core;
 use crate::publish::address_of;
 use crate::{FetchError, ReplicaManager};
@@ -22,6 +21,7 @@ pub(super) const PAGE_BYTES: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout of a `ReadRange` call. It is long because the other broker may have to read a whole segment.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
+const NOT_RUNNING: &str = "it is not running";
 
 pub(super) struct RangeResponse {
     pub copy: Option<CopiedRange>,
@@ -29,16 +29,16 @@ pub(super) struct RangeResponse {
     pub is_intact: bool,
 }
 
-/// A `ReadRange` client for another broker that has a replica of the partition. It connects on first use.
+/// A `ReadRange` client for another broker that has a replica of the partition.
 pub(super) struct Peer<'a> {
-    core: &'a Core,
+    manager: &'a ReplicaManager,
     id: BrokerId,
-    client: Option<ReplicationClient<Channel>>,
+    connection: Connection,
 }
 
 impl Peer<'_> {
-    pub fn new(core: &Core, id: BrokerId) -> Peer<'_> {
-        Peer { core, id, client: None }
+    pub fn new(manager: &ReplicaManager, id: BrokerId) -> Peer<'_> {
+        Peer { manager, id, connection: Connection::default() }
     }
 
     /// Requests the batches within `offsets` from the peer.
@@ -53,24 +53,42 @@ impl Peer<'_> {
             start_offset: offsets.start,
             end_offset: offsets.end,
         };
-        let read = async {
-            self.connect().await?.read_range(request).await.map_err(|status| match status.code() {
-                Code::Unimplemented => "it has to be upgraded first".to_owned(),
-                _ => format!("it cannot be read: {}", status.message()),
-            })
-        };
-        let reply = tokio::time::timeout(READ_TIMEOUT, read).await.map_err(|_| "it does not respond")??.into_inner();
+        let (core, io) = (&self.manager.inner.core, self.manager.inner.drivers.repair_io());
+        if !core.image().is_active(self.id) {
+            return Err(NOT_RUNNING.to_owned());
+        }
+        let read = io.read_range(core, &mut self.connection, request);
+        let reply = io.timeout(core, READ_TIMEOUT, read).await.ok_or("it does not respond")??;
         let copy = CopiedRange { offsets: reply.start_offset..reply.end_offset, batches: reply.records };
         Ok(RangeResponse { copy: Some(copy).filter(|copy| !copy.offsets.is_empty()), is_intact: reply.is_intact })
     }
+}
 
-    async fn connect(&mut self) -> Result<ReplicationClient<Channel>, String> {
+/// A gRPC connection to one broker. It connects on first use.
+#[derive(Default)]
+pub(crate) struct Connection {
+    client: Option<ReplicationClient<Channel>>,
+}
+
+impl Connection {
+    pub(super) async fn read_range(
+        &mut self,
+        core: &Core,
+        request: pb::ReadRangeRequest,
+    ) -> Result<pb::ReadRangeReply, String> {
+        let reply = self.connect(core, BrokerId(request.broker_id)).await?.read_range(request).await;
+        reply.map(tonic::Response::into_inner).map_err(|status| match status.code() {
+            Code::Unimplemented => "it has to be upgraded first".to_owned(),
+            _ => format!("it cannot be read: {}", status.message()),
+        })
+    }
+
+    async fn connect(&mut self, core: &Core, id: BrokerId) -> Result<ReplicationClient<Channel>, String> {
         if let Some(client) = &self.client {
             return Ok(client.clone());
         }
-        let image = self.core.image();
-        let config = &self.core.config;
-        let address = address_of(&image, self.id).filter(|_| image.is_active(self.id)).ok_or("it is not running")?;
+        let config = &core.config;
+        let address = address_of(&core.image(), id).ok_or(NOT_RUNNING)?;
         let failed =
             |error: tonic::transport::Error| format!("it is unreachable: {}", raftsman_net::root_cause(&error));
         let channel = raftsman_net::endpoint(&raftsman_net::join_host_port(&address.host, address.port))
@@ -85,13 +103,18 @@ impl Peer<'_> {
 
 impl ReplicaManager {
     pub(crate) async fn serve_range(&self, request: pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
+        let manager = self.clone();
+        self.blocking(move || manager.range_reply(&request)).await
+    }
+
+    /// Handles a `ReadRange` request. Blocks on disk I/O.
+    pub(crate) fn range_reply(&self, request: &pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
         if request.broker_id != self.inner.core.me().0 {
             return Err(Status::failed_precondition("its address belongs to another node"));
         }
         let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
-        let manager = self.clone();
         let at = TopicIdPartition { topic_id: TopicId(id), partition: request.partition };
-        let read = blocking(move || manager.read_range(at, request.start_offset..request.end_offset)).await;
+        let read = self.read_range(at, request.start_offset..request.end_offset);
         let RangeResponse { copy, is_intact } = read.map_err(Status::unavailable)?;
         let CopiedRange { offsets, batches } =
             copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });

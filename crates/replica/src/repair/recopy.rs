@@ -7,7 +7,6 @@ use std::time::Duration;
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{BrokerId, ErrorCode};
 
-use super::blocking;
 use crate::corruption::Obstacle;
 use crate::partition::Partition;
 use crate::{IsrChange, ReplicaManager};
@@ -44,7 +43,7 @@ impl ReplicaManager {
         let manager = self.clone();
         let replica = Arc::clone(partition);
         let has_left_isr = outcome.is_ok();
-        if blocking(move || manager.end_withdrawal(&replica, has_left_isr)).await {
+        if self.blocking(move || manager.end_withdrawal(&replica, has_left_isr)).await {
             return Ok(());
         }
         let reason = outcome.err().unwrap_or_else(|| "the partition's state has changed".to_owned());
@@ -75,11 +74,12 @@ impl ReplicaManager {
             ErrorCode::None => {}
             error => return Err(format!("the controller has rejected the request with {error}")),
         }
+        let io = self.inner.drivers.repair_io();
         let applied = async {
             while core.image().partition(at).is_some_and(|now| now.leader_epoch <= state.leader_epoch) {
-                tokio::time::sleep(METADATA_POLL).await;
+                io.sleep(core, METADATA_POLL).await;
             }
         };
-        tokio::time::timeout(METADATA_TIMEOUT, applied).await.map_err(|_| "the metadata is delayed".to_owned())
+        io.timeout(core, METADATA_TIMEOUT, applied).await.ok_or_else(|| "the metadata is delayed".to_owned())
     }
 }

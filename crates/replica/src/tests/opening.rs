@@ -231,7 +231,7 @@ fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
     // Everything runs on this thread, even if the configuration allows more threads.
     let config = ReplicaConfig { recovery_threads: 3, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(1));
-    let manager = ReplicaManager::open_in(ManualDrivers, config, files, link, clock.clone()).unwrap();
+    let manager = ReplicaManager::open_in(ManualDrivers::default(), config, files, link, clock.clone()).unwrap();
     assert_eq!(manager.directory_ids(), DIRECTORIES.map(|(_, number)| DirectoryId(Uuid([number; 16]))));
     assert_eq!(*clock.asked.lock(), [std::thread::current().id(); 4]);
 }

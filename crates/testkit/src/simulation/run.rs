@@ -1,3 +1,5 @@
+use raftsman_log::sim::PairCoverage;
+
 use super::invariants::Violation;
 use super::scenario::Scenario;
 use super::world::World;
@@ -18,6 +20,10 @@ pub struct RunReport {
     pub demotions: usize,
     /// How many times a broker has returned with old data.
     pub rollbacks: usize,
+    /// Corrupt segments that brokers have repaired.
+    pub repairs: u64,
+    /// Empty with unclean elections, which excuse most rules.
+    pub coverage: PairCoverage,
     /// The first rule that was broken, if one was.
     pub violation: Option<Violation>,
 }
@@ -45,6 +51,8 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         undeletes: world.observer.undeletes,
         demotions: world.observer.demotions,
         rollbacks: world.old_data.count,
+        repairs: world.repairs.values().sum(),
+        coverage: if scenario.unclean { PairCoverage::default() } else { world.observer.coverage() },
         violation,
     }
 }

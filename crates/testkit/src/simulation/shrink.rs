@@ -57,7 +57,7 @@ pub fn smaller_scenarios(scenario: &Scenario) -> Vec<Scenario> {
     less(&|s| s.bucket_fails = false);
     less(&|s| s.unclean = false);
     less(&|s| s.outlives_controllers = false);
-    less(&|s| s.producers = s.producers.saturating_sub(1).max(1));
+    less(&|s| s.producers = s.producers.saturating_sub(1).max(s.producers.min(1)));
     less(&|s| s.consumers = s.consumers.saturating_sub(1));
     less(&|s| s.groups = s.groups.saturating_sub(1));
     less(&|s| s.members = s.members.saturating_sub(1).max(1));
@@ -71,6 +71,9 @@ pub fn smaller_scenarios(scenario: &Scenario) -> Vec<Scenario> {
     less(&|s| s.partitions = 1);
     less(&|s| s.brokers = 3);
     less(&|s| s.controllers = 1);
+    for feature in &scenario.changelog {
+        less(&|s| s.changelog.retain(|kept| kept != feature));
+    }
     for fault in &scenario.faults {
         less(&|s| s.faults.retain(|kept| kept != fault));
     }

@@ -6,6 +6,7 @@ use raftsman_controller::decide::{Reply, Request};
 use raftsman_types::BrokerId;
 
 use super::BrokerProcess;
+use super::lifecycle::isr_response;
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 
@@ -16,6 +17,7 @@ const REDIAL: Duration = Duration::from_millis(30);
 pub(super) enum AskPurpose {
     Register,
     AlterPartition,
+    CorruptReplica,
     Places,
     RemoteLogs,
     /// Nothing waits for the reply.
@@ -206,6 +208,7 @@ impl BrokerProcess {
         match purpose {
             AskPurpose::Register => self.on_registration_response(response, env),
             AskPurpose::AlterPartition => self.on_isr_response(response),
+            AskPurpose::CorruptReplica => self.repair.on_report_response(isr_response(response)),
             AskPurpose::Places => self.directories_reported(response),
             AskPurpose::RemoteLogs => self.on_remote_logs_response(response, env),
             AskPurpose::Ignored => {}

@@ -12,6 +12,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTim
 
 use super::BrokerProcess;
 use super::asks::{AskFailure, AskPurpose};
+use super::link::IsrResponse;
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 use crate::simulation::environment::network::FIRST_PORT;
@@ -268,10 +269,14 @@ impl BrokerProcess {
             return;
         }
         let Some(request) = self.replicas.isr_request() else { return };
-        let partitions = request.changes().into_iter().map(partition_isr).collect();
+        self.alter_partition(request.changes(), AskPurpose::AlterPartition, env);
         self.isr = Some(request);
+    }
+
+    pub(super) fn alter_partition(&mut self, changes: Vec<IsrChange>, purpose: AskPurpose, env: &mut Environment) {
+        let partitions = changes.into_iter().map(partition_isr).collect();
         let request = Request::AlterPartition(AlterPartition { sender: self.sender(), partitions });
-        self.ask(request, AskPurpose::AlterPartition, (ISR_TIMEOUT, false), env);
+        self.ask(request, purpose, (ISR_TIMEOUT, false), env);
     }
 
     /// Reports to the controller the log directories of replicas that it does not know yet.
@@ -301,15 +306,18 @@ impl BrokerProcess {
 
     pub(super) fn on_isr_response(&mut self, response: Result<Reply, AskFailure>) {
         let Some(request) = self.isr.take() else { return };
-        let response = match response {
-            Ok(Reply::AlterPartition(Ok(results))) => {
-                Ok(results.into_iter().map(|result| IsrChangeResult { at: result.at, error: result.error }).collect())
-            }
-            Ok(Reply::AlterPartition(Err(error))) => Err(IsrChangeFailure::NotTaken(error.to_string())),
-            Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
-            Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
-        };
-        request.on_response(response);
+        request.on_response(isr_response(response));
+    }
+}
+
+pub(super) fn isr_response(response: Result<Reply, AskFailure>) -> IsrResponse {
+    match response {
+        Ok(Reply::AlterPartition(Ok(results))) => {
+            Ok(results.into_iter().map(|result| IsrChangeResult { at: result.at, error: result.error }).collect())
+        }
+        Ok(Reply::AlterPartition(Err(error))) => Err(IsrChangeFailure::NotTaken(error.to_string())),
+        Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
+        Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
     }
 }
 

@@ -3,6 +3,10 @@ use std::sync::Mutex;
 
 use raftsman_replica::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
+use tokio::sync::oneshot;
+
+pub(super) type IsrResponse = Result<Vec<IsrChangeResult>, IsrChangeFailure>;
+type CorruptionReport = (Vec<IsrChange>, oneshot::Sender<IsrResponse>);
 
 /// Holds what replicas report to the controller until the process sends it.
 #[derive(Debug, Default)]
@@ -13,12 +17,17 @@ pub(super) struct ControllerOutbox {
 #[derive(Debug, Default)]
 struct PendingReports {
     unreachable: BTreeSet<BrokerId>,
+    corruption: Option<CorruptionReport>,
     offline: BTreeSet<DirectoryId>,
     /// Replicas that are, or would be, in another directory than the metadata says.
     places: BTreeMap<TopicIdPartition, DirectoryId>,
 }
 
 impl ControllerOutbox {
+    pub fn take_corruption_report(&self) -> Option<CorruptionReport> {
+        self.said.lock().ok()?.corruption.take()
+    }
+
     /// The brokers whose streams were lost since the last call.
     pub fn take_unreachable(&self) -> BTreeSet<BrokerId> {
         self.said.lock().map(|mut said| std::mem::take(&mut said.unreachable)).unwrap_or_default()
@@ -43,13 +52,13 @@ impl ControllerOutbox {
 }
 
 impl ControllerLink for ControllerOutbox {
-    /// Never called: stepped replicas return their requests to the caller.
-    fn alter_partition(
-        &self,
-        _changes: Vec<IsrChange>,
-    ) -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>> {
-        let failure = IsrChangeFailure::NotTaken("a simulation asks by itself".to_owned());
-        Box::pin(async move { Err(failure) })
+    /// Only the repair task calls this. Stepped replicas return their other ISR changes to the caller.
+    fn alter_partition(&self, changes: Vec<IsrChange>) -> BoxFuture<'_, IsrResponse> {
+        let (sender, receiver) = oneshot::channel();
+        if let Ok(mut said) = self.said.lock() {
+            said.corruption = Some((changes, sender));
+        }
+        Box::pin(async move { receiver.await.expect("every request gets a response") })
     }
 
     fn report_unreachable(&self, broker: BrokerId) {

@@ -12,6 +12,7 @@ mod link;
 mod markers;
 mod metadata;
 mod peers;
+mod repair;
 mod requests;
 mod share_states;
 mod shares;
@@ -41,6 +42,7 @@ use self::lifecycle::Lifecycle;
 use self::link::ControllerOutbox;
 use self::markers::MarkerWrites;
 use self::peers::Peers;
+use self::repair::RepairWork;
 use self::requests::PendingProduce;
 use self::share_states::ShareStates;
 use self::shares::Shares;
@@ -142,6 +144,7 @@ pub(crate) struct BrokerProcess {
     joins: Joins,
     markers: MarkerWrites,
     peers: Peers,
+    repair: RepairWork,
     drain_is_due: bool,
     publish_is_due: bool,
 }
@@ -192,6 +195,7 @@ impl BrokerProcess {
             joins: Joins::default(),
             markers: MarkerWrites::default(),
             peers: Peers::default(),
+            repair: RepairWork::default(),
             drain_is_due: false,
             publish_is_due: false,
         };
@@ -262,6 +266,7 @@ impl BrokerProcess {
             NodeTimer::Flushed if self.stalled => {}
             NodeTimer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
             NodeTimer::WriteBehind => self.write_behind(env),
+            NodeTimer::Repair => self.run_repair_work(env),
             NodeTimer::Clean => self.clean(env),
             NodeTimer::MoveReplicas => self.move_replicas(env),
             NodeTimer::Heartbeat => self.heartbeat_is_due(env),
@@ -360,6 +365,7 @@ impl BrokerProcess {
         if self.replicas.is_urgent() {
             self.replicas.run_housekeeping();
         }
+        self.tend_repair(env);
         if self.flushes.is_empty() {
             self.flushes = self.replicas.begin_flush();
             if !self.flushes.is_empty() && !self.stalled {

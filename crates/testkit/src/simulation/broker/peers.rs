@@ -19,6 +19,8 @@ pub(super) enum PeerPurpose {
     ShareState(u64),
     /// Asks a leader to write markers for this broker's coordinator.
     Markers(u64),
+    /// Reads batches that a corrupt replica lacks.
+    Repair(u64),
 }
 
 /// Requests to other brokers, each over a connection of its own. In the product requests to one
@@ -73,6 +75,7 @@ impl BrokerProcess {
         let Some((purpose, peer, _)) = self.peers.open.remove(&connection) else { return };
         env.close(connection, self.me());
         match (purpose, response) {
+            (PeerPurpose::Repair(id), response) => self.repair.on_range_response(id, response),
             (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => self.joined(join, Some(*reply), env),
             (PeerPurpose::Join(join), _) => self.joined(join, None, env),
             (PeerPurpose::Markers(call), Some(ClientResponse::TxnMarkersWritten(outcomes))) => {

@@ -79,6 +79,7 @@ impl BrokerProcess {
                     None => return,
                 }
             }
+            ClientRequest::ReadRange(request) => ClientResponse::RangeRead(self.replicas.read_range(&request)),
             ClientRequest::LogStart { at } => {
                 let listed = self.replicas.manager().list_offset(at, EARLIEST, Isolation::ReadUncommitted, None);
                 ClientResponse::LogStart(listed.map(|listed| listed.offset).map_err(|error| error.error_code()))

@@ -20,7 +20,7 @@ use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
 use crate::simulation::scenario::Scenario;
-use crate::simulation::scenario::topics::{Tiering, TopicPlan};
+use crate::simulation::scenario::topics::{CHANGELOG_TOPIC, Tiering, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(6000);
 const MAX_PARTITIONS: usize = 5;
@@ -63,7 +63,11 @@ impl Admin {
             topics,
             changeable,
             // Transactions and share groups need several topics before they can begin.
-            creates_at_once: if scenario.transactional + scenario.share_groups > 0 { usize::MAX } else { 1 },
+            creates_at_once: if scenario.transactional + scenario.share_groups + scenario.changelog.len() > 0 {
+                usize::MAX
+            } else {
+                1
+            },
             churns: scenario.administers,
             reconfigures: scenario.reconfigures,
             throttles: scenario.throttles,
@@ -183,7 +187,8 @@ impl Admin {
 
     /// Reassigns a partition, even one that is already moving, or cancels its move.
     fn move_partition(&self, context: &mut ClientContext<'_>) -> Option<Request> {
-        let name = context.env.choose(&self.topics)?.name.clone();
+        let changelog = self.topics.iter().find(|plan| *plan.name == *CHANGELOG_TOPIC && context.env.one_in(2));
+        let name = changelog.or_else(|| context.env.choose(&self.topics))?.name.clone();
         let count = self.connections.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
         let partition_index = context.env.between(0, count as u64) as i32;
         let mut others = self.connections.view.brokers.clone();

@@ -2,8 +2,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_coordinator::runtime::TransactionEnd;
-use raftsman_records::split_batches;
 use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 
 use super::ClientContext;
@@ -17,7 +15,7 @@ use crate::simulation::invariants::{Checked, Observer, Violation};
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// A consumer with `isolation.level=read_committed` of a topic that only transactions write to.
+/// A consumer with `isolation.level=read_committed`.
 #[derive(Debug)]
 pub(crate) struct CommittedConsumer {
     id: i32,
@@ -77,9 +75,13 @@ impl CommittedConsumer {
                 match response {
                     ClientResponse::Fetched(Ok(data)) => self.read(at, &data, context)?,
                     ClientResponse::Fetched(Err(ErrorCode::OffsetOutOfRange)) if self.rewinds.is_some() => {
-                        let what =
-                            format!("{at}: consumer {} at {:?} is out of range", self.id, self.positions.get(&at));
-                        return Err(Violation::new("ConsistentRead", what));
+                        let (position, start) =
+                            (self.positions.entry(at).or_insert(0), context.observer.furthest_start(at));
+                        if *position >= start {
+                            let what = format!("{at}: consumer {} at {position} is out of range", self.id);
+                            return Err(Violation::new("ConsistentRead", what));
+                        }
+                        *position = start;
                     }
                     _ => self.connections.refresh(context.env),
                 }
@@ -111,21 +113,8 @@ impl CommittedConsumer {
     /// Checks that the fetch has all records of committed transactions, and no others.
     fn read(&mut self, at: TopicIdPartition, data: &FetchedData, context: &mut ClientContext<'_>) -> Checked {
         let position = self.positions.entry(at).or_insert(0);
-        let first = data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten().next();
-        if let Some(base) = first.map(|batch| batch.base_offset()).filter(|base| base > position) {
-            let what = format!("{at}: consumer {} gets {base} after {position} is due", self.id);
-            return Err(Violation::new("ConsistentRead", what));
-        }
         let read = committed(data, *position);
-        let seen = read.records.iter().map(|record| (record.offset, TransactionEnd::Committed));
-        let left_out = read.left_out.iter().map(|offset| (*offset, TransactionEnd::Aborted));
-        for (offset, taken_for) in seen.chain(left_out) {
-            let end = context.observer.transactions.end_of(at, offset);
-            if end != Some(taken_for) && context.observer.is_read(at) {
-                let what = format!("{at}: consumer {} takes {offset} for {taken_for:?}, it is {end:?}", self.id);
-                return Err(Violation::new("read_committed shows committed transactions", what));
-            }
-        }
+        context.observer.check_committed_read(format_args!("consumer {}", self.id), at, *position, &read)?;
         for record in &read.records {
             context.history.read(self.id, at, record.offset);
         }

@@ -8,7 +8,7 @@ use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
-use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
+use crate::simulation::scenario::topics::TopicPlan;
 
 const TIMEOUT: Duration = Duration::from_millis(3000);
 /// The offset that means the high watermark in DeleteRecords.
@@ -25,7 +25,7 @@ pub(crate) struct Deleter {
 
 impl Deleter {
     pub fn new(id: i32, brokers: i32, topics: &[TopicPlan]) -> Deleter {
-        let topics = topics.iter().filter(|plan| plan.cleanup != Cleanup::Keys).map(|plan| Arc::clone(&plan.name));
+        let topics = topics.iter().filter(|plan| plan.allows_deletion()).map(|plan| Arc::clone(&plan.name));
         Deleter { id, connections: ClientConnections::new(id, brokers), topics: topics.collect(), asked: None }
     }
 

@@ -7,7 +7,7 @@ use crate::simulation::environment::event::FetchedData;
 
 /// A fetch as a `read_committed` client sees it.
 #[derive(Debug, Default)]
-pub(super) struct CommittedFetch {
+pub(crate) struct CommittedFetch {
     /// The records from the fetched offset on.
     pub records: Vec<Record>,
     /// The offsets of aborted records.
@@ -18,7 +18,7 @@ pub(super) struct CommittedFetch {
 
 /// Leaves out aborted records as Kafka's clients do: those of a producer from the first offset of
 /// its aborted transaction up to the marker.
-pub(super) fn committed(data: &FetchedData, from: Offset) -> CommittedFetch {
+pub(crate) fn committed(data: &FetchedData, from: Offset) -> CommittedFetch {
     let mut aborted = data.aborted.clone();
     aborted.sort_by_key(|transaction| transaction.first_offset);
     let mut aborted = aborted.into_iter().peekable();

@@ -7,8 +7,8 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_replica::Acks;
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicIdPartition};
 
-use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
+use super::{ClientContext, Keys};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
@@ -18,9 +18,6 @@ use crate::simulation::invariants::{Checked, Observer, Violation, is_leaderless_
 
 const MAX_QUEUE: usize = 10;
 const MAX_RECORDS: u64 = 4;
-const KEYS: u64 = 5;
-/// With keys, one in this many records is a tombstone.
-const TOMBSTONE_EACH: u64 = 7;
 /// How many batches of a producer a broker remembers (KIP-98). A retried batch must be among them.
 const REMEMBERED_BATCHES: u64 = 5;
 
@@ -32,8 +29,7 @@ pub(crate) struct ProducerSetup {
     pub partition: i32,
     pub acks: Acks,
     pub idempotent: bool,
-    /// Whether records have keys, and some are tombstones.
-    pub keyed: bool,
+    pub keys: Keys,
     pub max_in_flight: usize,
     pub request_timeout: Duration,
     pub delivery_timeout: Duration,
@@ -289,16 +285,9 @@ impl Producer {
         };
         // A retry must have the same bytes.
         let padding = (batch.first_value % 7) as usize * 12;
-        let timestamp = 1_767_225_600_000 + (batch.created.0 / 1000) as i64;
         for value in batch.first_value..batch.first_value + batch.count {
-            let mut bytes = crate::simulation::history::value(self.setup.id, value);
-            let key = format!("key {}", value % KEYS);
-            if self.setup.keyed && value % TOMBSTONE_EACH == 0 {
-                builder.append(timestamp, Some(key.as_bytes()), None, &[("id", Some(&bytes))]);
-                continue;
-            }
-            bytes.resize(bytes.len() + padding, 0);
-            builder.append(timestamp, self.setup.keyed.then_some(key.as_bytes()), Some(&bytes), &[]);
+            let id = crate::simulation::history::value(self.setup.id, value);
+            self.setup.keys.append(&mut builder, (value, batch.created), id, padding);
         }
         builder.build(0, LeaderEpoch(0))
     }

@@ -110,6 +110,8 @@ pub(crate) enum NodeTimer {
     Flushed,
     /// The cleaner starts or continues a compaction.
     Clean,
+    /// A step of a repair accesses the disk.
+    Repair,
     /// Replicas move between log directories.
     MoveReplicas,
     WriteBehind,
@@ -240,6 +242,8 @@ pub(crate) enum ClientRequest {
     Share(Box<ShareRequest>),
     /// From a partition's leader to the share coordinator.
     ShareState(Box<share_state::Request>),
+    /// From a broker that repairs its replica.
+    ReadRange(pb::ReadRangeRequest),
     /// Forwarded to the active controller.
     Administer(Box<Request>),
 }
@@ -260,6 +264,7 @@ pub(crate) enum ClientResponse {
     TxnMarkersWritten(Vec<(Partition, ErrorCode)>),
     Share(Result<ShareResponse, ErrorCode>),
     ShareState(share_state::Reply),
+    RangeRead(Result<pb::ReadRangeReply, String>),
     Administered(Result<Reply, ErrorCode>),
 }
 
@@ -346,6 +351,8 @@ pub(crate) enum NemesisEvent {
     Starve { node: i32, pauses: u64 },
     /// Checks whether a node that is shutting down may stop.
     Stopping { node: i32, life: u64, until_ms: u64 },
+    /// The replicas with corrupt or missing files are scrubbed.
+    Scrub,
     /// A new machine starts a broker.
     Join,
     /// Some broker is unregistered.

@@ -85,10 +85,13 @@ impl RunHistory {
         let internal = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC].map(topic_of);
         let transactional = self.transactions.partitions(observer);
         let mut places: BTreeMap<(i32, TopicIdPartition, u64), Vec<Offset>> = BTreeMap::new();
-        let written = |at: &TopicIdPartition| !internal.contains(&Some(at.topic_id)) && !transactional.contains(at);
+        let written = |at: &TopicIdPartition| !internal.contains(&Some(at.topic_id));
         for (at, partition) in observer.truth.partitions().filter(|(at, _)| written(at)) {
             for (offset, value) in &partition.values {
                 let Some((producer, number)) = parse(value) else { continue };
+                if transactional.contains(at) && !self.idempotent.contains_key(&producer) {
+                    continue;
+                }
                 places.entry((producer, *at, number)).or_default().push(*offset);
             }
         }

@@ -36,7 +36,7 @@ struct Transaction {
 }
 
 impl TransactionHistory {
-    /// Registers a topic that only transactional clients write to.
+    /// Registers a topic that transactional clients write to.
     pub fn topic(&mut self, name: Arc<str>) {
         self.topics.insert(name);
     }

@@ -59,6 +59,14 @@ pub enum Fault {
     SlowDisk,
     /// A process runs for only 100 ms at a time, for several seconds.
     SlowCpu,
+    /// A broker stays down for several compactions, and for longer than `delete.retention.ms`.
+    LongAbsence,
+    /// A bit flips in a committed batch.
+    FlipBit,
+    /// A replica's oldest segments, one in the middle, or its last ones disappear.
+    LoseSegments,
+    /// Some indexes, producer snapshots and checkpoint files disappear or get a flipped bit.
+    CorruptSideFiles,
 }
 
 impl Fault {
@@ -72,7 +80,10 @@ impl Fault {
     /// The faults that make a node slow without stopping it. No seed chooses them by itself.
     pub const SLOW_NODES: &[Fault] = &[Fault::SlowDisk, Fault::SlowCpu];
 
-    /// All others.
+    /// The faults that a broker has to repair. They hit running and stopped brokers.
+    pub const CORRUPTION: &[Fault] = &[Fault::FlipBit, Fault::LoseSegments, Fault::CorruptSideFiles];
+
+    /// All others, except for [`Fault::LongAbsence`].
     pub const ALL: &[Fault] = &[
         Fault::Kill,
         Fault::PowerCut,
@@ -105,7 +116,15 @@ impl FromStr for Fault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Fault, String> {
-        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS, Fault::OLD_DATA, Fault::SLOW_NODES].concat();
+        let all = [
+            Fault::ALL,
+            Fault::CONTROLLER_FAULTS,
+            Fault::OLD_DATA,
+            Fault::SLOW_NODES,
+            Fault::CORRUPTION,
+            &[Fault::LongAbsence],
+        ]
+        .concat();
         let found = all.iter().find(|fault| fault.to_string() == text);
         found.copied().ok_or_else(|| format!("{text} is no fault: one of {all:?}"))
     }

@@ -1,5 +1,6 @@
 //! What a run consists of: its sizes, its kinds of faults and its topics.
 
+mod changelog;
 mod fault;
 pub(crate) mod topics;
 
@@ -9,6 +10,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use raftsman_log::sim::Feature;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -38,6 +40,9 @@ pub struct Scenario {
     pub copiers: usize,
     /// Share groups, each with its own topic.
     pub share_groups: usize,
+    /// The features that the changelog topic combines: transactions, tombstones, compaction, DeleteRecords and tiering.
+    /// Without any, there is no such topic.
+    pub changelog: Vec<Feature>,
     /// Whether a broker joins, and brokers are unregistered.
     pub reshapes: bool,
     /// Whether topics come and go and settings change.
@@ -78,6 +83,15 @@ pub struct Scenario {
 
 impl Scenario {
     pub fn from_seed(seed: u64) -> Scenario {
+        match seed % 5 {
+            3 => Scenario::basic(seed).with_changelog(),
+            4 => Scenario::only_changelog(seed),
+            _ => Scenario::basic(seed),
+        }
+    }
+
+    /// A random scenario without the changelog topic and without corruption.
+    pub fn basic(seed: u64) -> Scenario {
         let mut rng = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0001);
         let controllers = if rng.random_range(0..6) == 0 { 1 } else { 3 };
         let written = rng.random_range(0..4) == 0;
@@ -124,6 +138,7 @@ impl Scenario {
             partitions: rng.random_range(1..3),
             producers: rng.random_range(1..4),
             consumers: rng.random_range(1..3),
+            changelog: Vec::new(),
             moves: false,
             reconfigures: false,
             directories: StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0007).random_range(0..3) == 0,
@@ -159,10 +174,11 @@ impl Scenario {
 impl fmt::Display for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let faults: Vec<String> = self.faults.iter().map(Fault::to_string).collect();
+        let changelog: Vec<String> = self.changelog.iter().map(|feature| format!("{feature:?}")).collect();
         write!(
             f,
             "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
-             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
+             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} changelog={} faults={}",
             self.seed,
             self.brokers,
             self.controllers,
@@ -191,6 +207,7 @@ impl fmt::Display for Scenario {
             self.stormy.as_millis(),
             self.fault_interval.as_millis(),
             self.max_faults,
+            changelog.join(","),
             faults.join(",")
         )
     }
@@ -237,6 +254,7 @@ impl FromStr for Scenario {
                 "stormy_ms" => scenario.stormy = Duration::from_millis(parse(key, value)?),
                 "fault_interval_ms" => scenario.fault_interval = Duration::from_millis(parse(key, value)?),
                 "faults_max" => scenario.max_faults = parse(key, value)?,
+                "changelog" => scenario.changelog = changelog::parse_features(value)?,
                 "faults" => {
                     let names = value.split(',').filter(|name| !name.is_empty());
                     scenario.faults = names.map(Fault::from_str).collect::<Result<_, _>>()?;

@@ -6,6 +6,9 @@ use crate::simulation::environment::Environment;
 pub(crate) const DESTRUCTIVE_DEFAULTS: [(&str, &str); 2] =
     [("log.cleanup.policy", "compact,delete"), ("log.retention.ms", "1")];
 
+/// The topic in which the features of `Scenario::changelog` meet.
+pub(crate) const CHANGELOG_TOPIC: &str = "changelog";
+
 /// A topic that clients create, and create again after each deletion.
 #[derive(Debug, Clone)]
 pub(crate) struct TopicPlan {
@@ -98,7 +101,12 @@ impl TopicPlan {
         plan
     }
 
-    fn set(&mut self, key: &str, value: impl ToString) {
+    /// Whether its `cleanup.policy` allows DeleteRecords.
+    pub fn allows_deletion(&self) -> bool {
+        self.settings.iter().any(|(key, value)| **key == *"cleanup.policy" && value.contains("delete"))
+    }
+
+    pub fn set(&mut self, key: &str, value: impl ToString) {
         self.settings.retain(|(other, _)| **other != *key);
         self.settings.push((key.into(), value.to_string().into()));
     }

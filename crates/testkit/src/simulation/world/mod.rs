@@ -1,7 +1,9 @@
 //! The main loop, with the machines, the faults and the phases of a run.
 
 mod bucket;
+mod changelog;
 mod controller_faults;
+mod corruption;
 mod final_outage;
 mod membership;
 mod nemesis;
@@ -23,7 +25,9 @@ use self::final_outage::FinalOutage;
 use self::node::SimNode;
 use self::old_data::OldData;
 use super::broker::BucketSettings;
-use super::client::{Admin, Client, ClientContext, Consumer, Deleter, Member, MemberSetup, Producer, ProducerSetup};
+use super::client::{
+    Admin, Client, ClientContext, Consumer, Deleter, Keys, Member, MemberSetup, Producer, ProducerSetup,
+};
 use super::environment::Environment;
 use super::environment::event::{ClientTimer, ConnectionId, EndEvent, Endpoint, Event, NemesisEvent, NodeTimer};
 use super::environment::time::SimTime;
@@ -63,6 +67,8 @@ pub(crate) struct World {
     /// Nodes that have lost data, and that had not recovered at the last check.
     pub wiped: BTreeSet<i32>,
     pub old_data: OldData,
+    /// How many segments each process has repaired, by node and `life`.
+    pub repairs: BTreeMap<(i32, u64), u64>,
     /// Set if the brokers have a bucket.
     pub bucket_settings: Option<BucketSettings>,
 }
@@ -86,6 +92,7 @@ impl World {
             failing_disks: BTreeMap::new(),
             wiped: BTreeSet::new(),
             old_data: OldData::default(),
+            repairs: BTreeMap::new(),
             bucket_settings: None,
             scenario,
         };
@@ -126,7 +133,8 @@ impl World {
         let topics: Vec<TopicPlan> = (0..count).map(plan).collect();
         let mut next = 1;
         let queues = self.topics_of_share_groups();
-        let kept = [self.topics_of_groups(), self.topics_of_transactions(), queues.clone()].concat();
+        let kept =
+            [self.topics_of_groups(), self.topics_of_transactions(), queues.clone(), self.changelog_topic()].concat();
         self.observer.expect_topics(topics.iter().chain(&kept));
         self.observer.is_only_slow = self.scenario.is_only_slow();
         let admin = Admin::new(next, topics.clone(), kept.clone(), &self.scenario);
@@ -156,6 +164,7 @@ impl World {
         next = self.add_groups(next, &kept);
         next = self.add_transactional(next);
         next = self.add_share_groups(next, &queues);
+        next = self.add_changelog_clients(next, &kept);
         for client in 1..=next {
             let wait = self.env.millis(200, 900);
             self.env.after(wait, Event::Client { client, what: ClientTimer::Work });
@@ -234,7 +243,7 @@ impl World {
             id,
             brokers: self.scenario.brokers,
             topic,
-            keyed,
+            keys: if keyed { Keys::Fixed } else { Keys::None },
             partition: env.between(0, self.scenario.partitions as u64) as i32,
             acks,
             idempotent: acks == Acks::All && !env.one_in(4),
@@ -324,13 +333,6 @@ impl World {
                 }
             }
         }
-    }
-
-    fn judge(&self) -> Checked {
-        if self.scenario.unclean {
-            return Ok(());
-        }
-        self.history.judge(&self.observer)
     }
 
     fn dispatch(&mut self, event: Event) -> Checked {

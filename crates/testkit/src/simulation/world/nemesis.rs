@@ -42,6 +42,7 @@ impl World {
             NemesisEvent::DiskFast(node) => self.slow_down_disk(node, Duration::ZERO),
             NemesisEvent::Starve { node, pauses } => self.starve(node, pauses),
             NemesisEvent::Stopping { node, life, until_ms } => self.stop_when_allowed(node, life, until_ms),
+            NemesisEvent::Scrub => self.scrub(),
             NemesisEvent::Join => self.join_new_broker(),
             NemesisEvent::Unregister => self.unregister_some_broker(),
             NemesisEvent::ReturnDisk(node) => self.return_disk(node),
@@ -79,6 +80,7 @@ impl World {
                 }
             }
             Fault::Wipe if self.may_wipe(node) => {
+                self.observer.disk_replaced(node);
                 self.wipe(node);
                 self.start_later(node);
             }
@@ -116,6 +118,8 @@ impl World {
             }
             Fault::ClockJump => self.jump_clocks(node),
             Fault::SlowDisk | Fault::SlowCpu => self.slow_down(fault, node),
+            Fault::LongAbsence => self.stop_for_long(node),
+            Fault::FlipBit | Fault::LoseSegments | Fault::CorruptSideFiles => self.corrupt(fault, node),
             Fault::RollBack => self.roll_back(node),
             Fault::LoseTail => self.lose_tail(node),
             Fault::StartEmpty => self.start_empty(node),
@@ -140,7 +144,19 @@ impl World {
         }
     }
 
-    fn start_later(&mut self, node: i32) {
+    fn stop_for_long(&mut self, node: i32) {
+        if self.nodes.keys().all(|id| self.is_up(*id)) {
+            if self.env.one_in(2) {
+                self.stop_cleanly(node);
+            } else {
+                self.kill(node);
+            }
+            let wait = self.env.millis(3000, 8000);
+            self.later(wait, NemesisEvent::Start { node, life: self.life(node) });
+        }
+    }
+
+    pub(super) fn start_later(&mut self, node: i32) {
         let wait = if self.env.one_in(3) { self.env.millis(1000, 4000) } else { self.env.millis(5, 900) };
         let life = self.life(node);
         self.later(wait, NemesisEvent::Start { node, life });

@@ -251,7 +251,7 @@ impl World {
         let image = self.observer.image();
         let nodes = &self.nodes;
         self.wiped.retain(|wiped| !has_recovered(nodes.get(wiped), raftsman_types::BrokerId(*wiped), &image));
-        if self.scenario.written || self.wiped.iter().any(|wiped| *wiped != id) {
+        if self.scenario.written || !self.observer.corrupt.is_empty() || self.wiped.iter().any(|wiped| *wiped != id) {
             return false;
         }
         self.others_may_lead(id)
@@ -339,14 +339,19 @@ impl World {
         if !process.broker.wants_shutdown(&mut self.env) && !overdue {
             return self.later(Duration::from_millis(50), again);
         }
-        if let Some(process) = node.process.take() {
-            let clean = process.broker.stop();
-            self.env.trace.say(self.env.now(), || format!("node {id} stopped, clean: {clean}"));
-        }
-        self.kill(id);
+        self.stop_cleanly(id);
         let wait = self.env.millis(5, 800);
         let life = self.life(id);
         self.later(wait, NemesisEvent::Start { node: id, life });
+    }
+
+    /// Stops a process without asking the controller. Returns whether it could close all its logs.
+    pub(super) fn stop_cleanly(&mut self, id: i32) -> bool {
+        let process = self.nodes.get_mut(&id).and_then(|node| node.process.take());
+        let clean = process.is_some_and(|process| process.broker.stop());
+        self.env.trace.say(self.env.now(), || format!("node {id} stopped, clean: {clean}"));
+        self.kill(id);
+        clean
     }
 
     pub(super) fn network_well(&mut self) {

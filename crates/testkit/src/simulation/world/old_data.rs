@@ -43,7 +43,7 @@ impl World {
     }
 
     fn copy_disk(&mut self, id: i32) {
-        let Some(node) = self.nodes.get(&id) else { return };
+        let Some(node) = self.nodes.get(&id).filter(|_| self.observer.corrupt.is_empty()) else { return };
         let Some(manager) = node.process.as_ref().map(|process| process.broker.replicas().manager()) else { return };
         let copy = MemoryFs::new();
         // A failing disk may be unreadable.

@@ -5,10 +5,24 @@ use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use super::World;
 use super::node::SimNode;
-use crate::simulation::invariants::is_leaderless_for_good;
+use crate::simulation::invariants::{Checked, is_leaderless_for_good};
 use crate::simulation::scenario::Fault;
 
 impl World {
+    /// Checks the replicas and the clients' history of a run that has settled.
+    pub(super) fn judge(&self) -> Checked {
+        if self.scenario.unclean {
+            return Ok(());
+        }
+        for (id, node) in &self.nodes {
+            let Some(replicas) = node.process.as_ref().map(|process| process.broker.replicas()) else { continue };
+            for at in replicas.manager().partitions() {
+                self.observer.check_whole_log(*id, at, replicas)?;
+            }
+        }
+        self.history.judge(&self.observer)
+    }
+
     /// Describes something that has not settled yet, if there is anything.
     pub(super) fn unsettled(&self) -> Option<String> {
         let image = self.observer.image();
@@ -45,6 +59,10 @@ impl World {
             // A partition can never have a leader again, so groups, readers and transactions cannot
             // finish.
             return None;
+        }
+        if let Some((node, at)) = self.observer.corrupt.first() {
+            let status = self.nodes[node].process.as_ref()?.broker.replicas().manager().repair_status();
+            return Some(format!("{at}: broker {node} has not repaired its replica: {status:?}"));
         }
         let groups = self.history.groups.unsettled(&self.observer);
         groups.or_else(|| self.history.shares.unsettled(&self.observer)).or_else(|| self.open_transaction())
@@ -95,6 +113,8 @@ impl World {
     /// Whether faults may have removed every replica that could lead. After disk failures alone the
     /// last known leader comes back, but not if it has lost its disk or the end of a segment.
     fn may_be_dead(&self) -> bool {
-        self.scenario.faults.iter().any(|fault| matches!(fault, Fault::Wipe | Fault::LoseTail | Fault::StartEmpty))
+        self.scenario.faults.iter().any(|fault| {
+            matches!(fault, Fault::Wipe | Fault::LoseTail | Fault::StartEmpty | Fault::LoseSegments | Fault::FlipBit)
+        })
     }
 }

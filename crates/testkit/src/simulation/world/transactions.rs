@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_log::sim::Feature;
 use raftsman_protocol::Str;
 use raftsman_replica::Isolation;
 
 use super::World;
-use crate::simulation::client::{Client, CommittedConsumer, Transactional, TransactionalSetup};
+use crate::simulation::client::{Client, CommittedConsumer, Keys, Transactional, TransactionalSetup};
 use crate::simulation::invariants::TRANSACTIONS_TOPIC;
 use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
@@ -22,12 +23,15 @@ const LATEST: i64 = -1;
 impl World {
     /// Empty if the scenario has no transactions.
     pub(super) fn topics_of_transactions(&mut self) -> Vec<TopicPlan> {
-        if self.scenario.transactional == 0 {
+        if self.scenario.transactional == 0 && !self.scenario.has(Feature::Transactions) {
             return Vec::new();
         }
         let mut states = TopicPlan::new(TRANSACTIONS_TOPIC, self.env.between(1, 4) as i32, 2);
         if self.scenario.living {
             states = states.living(Cleanup::Keys, &mut self.env);
+        }
+        if self.scenario.transactional == 0 {
+            return vec![states];
         }
         let written = TopicPlan::new(TOPIC, self.env.between(1, 5) as i32, 2);
         let mut topics = vec![self.perhaps_tiered(written), states];
@@ -59,6 +63,7 @@ impl World {
                 transaction_timeout: if env.one_in(3) { env.millis(300, 1500) } else { Duration::from_secs(6) },
                 max_pause_ms: env.between(8, 120),
                 source: None,
+                keys: Keys::None,
             };
             self.clients.insert(next, Client::Transactional(Box::new(Transactional::new(setup))));
         }
@@ -92,6 +97,7 @@ impl World {
                 brokers: self.scenario.brokers,
                 transactional_id: GROUP.into(),
                 topic: COPIES.into(),
+                keys: Keys::None,
                 bumps_epoch,
                 transaction_timeout: self.env.millis(1000, 6000),
                 max_pause_ms: self.env.between(8, 60),

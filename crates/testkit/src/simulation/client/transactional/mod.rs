@@ -17,8 +17,8 @@ use raftsman_types::Offset;
 
 use self::copying::CopySource;
 use self::writing::TransactionBatch;
-use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
+use super::{ClientContext, Keys};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
@@ -35,6 +35,7 @@ pub(crate) struct TransactionalSetup {
     /// Another client may have the same one.
     pub transactional_id: Str,
     pub topic: Arc<str>,
+    pub keys: Keys,
     /// Whether it gets a new epoch for each transaction (`transaction.version` 2, KIP-890).
     pub bumps_epoch: bool,
     pub transaction_timeout: Duration,

@@ -10,6 +10,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 use super::{PlannedEnd, TransactionStage, Transactional, TransactionalRequest};
 use crate::simulation::client::ClientContext;
 use crate::simulation::environment::event::{ClientRequest, TransactionalClient};
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::history::value;
 use crate::simulation::invariants::{Checked, Violation};
 
@@ -23,6 +24,7 @@ pub(super) struct TransactionBatch {
     sequence: i32,
     first_value: u64,
     count: u64,
+    created: SimTime,
     /// Partition and offset of the records that these are copies of.
     copies: Vec<(i32, Offset)>,
     in_flight: Option<u64>,
@@ -57,6 +59,7 @@ impl Transactional {
                 sequence: *sequence,
                 first_value: self.next_value,
                 count: records,
+                created: context.env.now(),
                 copies: copied,
                 in_flight: None,
                 was_sent: false,
@@ -130,8 +133,7 @@ impl Transactional {
                 bytes.extend_from_slice(&partition.to_le_bytes());
                 bytes.extend_from_slice(&offset.to_le_bytes());
             }
-            // A retry must have the same bytes.
-            builder.append(1_767_225_600_000, None, Some(&bytes), &[]);
+            self.setup.keys.append(&mut builder, (number, batch.created), bytes, 0);
         }
         Some(builder.build(0, LeaderEpoch(0)))
     }

@@ -1,7 +1,9 @@
 //! Rules for the logs of partitions and their leaders.
 
 pub(super) mod candidate_completeness;
+pub(super) mod committed_view;
 pub(super) mod compaction;
+pub(super) mod epoch_boundaries;
 pub(super) mod leader_completeness;
 pub(super) mod log_matching;
 pub(super) mod log_starts;
@@ -11,4 +13,5 @@ pub(super) mod one_leader;
 pub(super) mod quorum_superset;
 pub(super) mod remote_logs;
 pub(super) mod transactions;
+pub(super) mod truncations;
 pub(super) mod truth;

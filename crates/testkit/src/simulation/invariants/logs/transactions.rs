@@ -58,6 +58,11 @@ impl TransactionTruth {
         self.partitions.get(&at)?.ends.get(&offset).copied()
     }
 
+    /// The offsets of the records in open transactions.
+    pub fn open_offsets(&self, at: TopicIdPartition) -> impl Iterator<Item = Offset> {
+        self.partitions.get(&at).into_iter().flat_map(|partition| partition.open.values().flatten().copied())
+    }
+
     /// Takes in the newly committed offsets `from..upto` of a partition. `is_decided` tells whether
     /// the transaction's coordinator has decided a marker's outcome.
     pub(crate) fn committed(

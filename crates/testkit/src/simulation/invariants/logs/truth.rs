@@ -47,6 +47,8 @@ pub struct PartitionTruth {
     pending: BTreeMap<ProducerId, Vec<(Bytes, Offset)>>,
     /// Records of aborted transactions.
     pub(super) aborted: BTreeSet<Offset>,
+    pub(crate) has_markers: bool,
+    pub(crate) has_tombstones: bool,
 }
 
 /// The bytes that identify a record: its value, or for a tombstone a header.
@@ -67,6 +69,11 @@ impl PartitionTruth {
         &self.batches[first..]
     }
 
+    /// Whether a record is the newest of its key.
+    pub(crate) fn is_newest(&self, offset: Offset) -> bool {
+        self.keyed.get(&offset).and_then(|record| self.newest.get(record.key.as_ref()?)) == Some(&offset)
+    }
+
     /// Whether a record may be gone from a compacted log: there is a newer one of its key, it is a
     /// tombstone, or its transaction was aborted. Markers may be gone, too.
     pub fn may_be_compacted_away(&self, offset: Offset) -> bool {
@@ -79,6 +86,7 @@ impl PartitionTruth {
 
 impl PartitionTruth {
     fn end_transaction(&mut self, marker: &LoggedMarker) {
+        self.has_markers = true;
         for (key, offset) in self.pending.remove(&marker.producer.id).unwrap_or_default() {
             if marker.end == TransactionEnd::Committed {
                 let newest = self.newest.entry(key).or_default();
@@ -99,6 +107,8 @@ impl Truth {
             newest: BTreeMap::new(),
             pending: BTreeMap::new(),
             aborted: BTreeSet::new(),
+            has_markers: false,
+            has_tombstones: false,
         };
         self.partitions.get(&at).unwrap_or(&NONE)
     }
@@ -136,6 +146,7 @@ impl Truth {
             for record in batch.records() {
                 let record = record.map_err(|e| unreadable(&e))?;
                 truth.values.insert(record.offset, Bytes::copy_from_slice(&known_by(&record)));
+                truth.has_tombstones |= record.value.is_none();
                 if keyed {
                     let says = KeyedRecord::of(&record);
                     match (&says.key, transaction) {

@@ -18,25 +18,31 @@
 //!   [`FollowerStream`] replace the task that keeps a stream to each leader, and
 //!   [`accept`](SteppedReplicas::accept) and [`AcceptedStream`] the gRPC service;
 //! - [`bucket_work`](SteppedReplicas::bucket_work) and
-//!   [`remote_log_commits`](SteppedReplicas::remote_log_commits) replace the object storage task.
+//!   [`remote_log_commits`](SteppedReplicas::remote_log_commits) replace the object storage task;
+//! - [`poll_repair`](SteppedReplicas::poll_repair) replaces the repair task, and [`scrub`](SteppedReplicas::scrub) the
+//!   scrubber thread.
+
+mod repair;
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
 use raftsman_log::dir::LogDirectory;
-use raftsman_log::{ReadError, Stopped, Throttler};
+use raftsman_log::{Log, ReadError, Stopped, Throttler};
 use raftsman_metadata::RemoteLogRequest;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 use tonic::Status;
 
+pub(crate) use self::repair::ManualDrivers;
+pub use self::repair::RepairRequest;
+use self::repair::RepairRequests;
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher::FlushRound;
 use crate::background::housekeeping::Housekeeping;
 use crate::background::write_behind::WriteBehind;
-use crate::manager::Drivers;
 use crate::partition::isr_queue::IsrBatch;
 use crate::partition::remote::{CommitBatch, Remote};
 use crate::partition::{CompactionRun, Partition};
@@ -55,6 +61,8 @@ pub struct SteppedReplicas {
     cleaner: Cleaner,
     /// The journal rotation in progress, for each log directory.
     turns: Vec<Option<WriteBehind>>,
+    repair_task: BoxFuture<'static, ()>,
+    repair_requests: Arc<RepairRequests>,
 }
 
 /// The current state of a wait for a commit.
@@ -161,10 +169,13 @@ impl SteppedReplicas {
         assert_eq!(config.fetchers, 1, "a simulation has one stream for each leader");
         // Give the cleaner a fixed hash key, so that simulations are deterministic.
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
-        let manager = ReplicaManager::open_in(ManualDrivers, config, directories, link, clock)?;
+        let repair_requests = Arc::default();
+        let drivers = ManualDrivers(Arc::downgrade(&repair_requests));
+        let manager = ReplicaManager::open_in(drivers, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
         let turns = manager.inner.directories.iter().map(|_| None).collect();
-        Ok(SteppedReplicas { manager, housekeeping, cleaner, turns })
+        let repair_task = Box::pin(crate::repair::drive(Arc::clone(manager.core()), Arc::downgrade(&manager.inner)));
+        Ok(SteppedReplicas { manager, housekeeping, cleaner, turns, repair_task, repair_requests })
     }
 
     pub fn manager(&self) -> &ReplicaManager {
@@ -237,6 +248,16 @@ impl SteppedReplicas {
     /// The [`ReadError`] if the batches cannot be read.
     pub fn inspect_log(&self, at: TopicIdPartition, from: Offset, max_bytes: usize) -> Result<Vec<Bytes>, ReadError> {
         self.manager.partition(at).map_or(Ok(Vec::new()), |partition| partition.inspect_log(from, max_bytes))
+    }
+
+    /// Calls `inspect` with a replica's log. Returns `None` if the replica is absent or offline.
+    pub fn with_log<T>(&self, at: TopicIdPartition, inspect: impl FnOnce(&Log) -> T) -> Option<T> {
+        self.manager.partition(at)?.with_open_log(|log| inspect(log))
+    }
+
+    /// Returns a warning about lost records that this broker is about to log, if there is one.
+    pub fn reported_loss(&self) -> Option<String> {
+        self.manager.core().incidents.pending_loss()
     }
 
     /// Does the housekeeping that is due. Call it about every 100 ms, and sooner when
@@ -474,8 +495,3 @@ fn ready<T>(frame: Poll<Option<T>>) -> Option<T> {
         Poll::Pending => None,
     }
 }
-
-/// Drivers that start no threads or tasks, because the simulation takes every step.
-pub(crate) struct ManualDrivers;
-
-impl Drivers for ManualDrivers {}

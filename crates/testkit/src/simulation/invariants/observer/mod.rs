@@ -1,7 +1,11 @@
+mod features;
+mod reading;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use raftsman_broker::sim::{SteppedGroups, SteppedShareStates, SteppedTransactions};
+use raftsman_log::sim::Feature;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
 use raftsman_replica::Isolation;
@@ -9,6 +13,7 @@ use raftsman_replica::sim::{LeaderInspection, ReplicaInspection, SteppedReplicas
 use raftsman_tiering::sim::MemoryBucket;
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
+use self::reading::ReadBatches;
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
 use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
 use super::coordinators::transactions::{CoordinatorTruth, TRANSACTIONS_TOPIC};
@@ -19,7 +24,9 @@ use super::logs::one_leader::OneLeader;
 use super::logs::remote_logs::{self, RemoteLogs};
 use super::logs::transactions::{LoggedMarker, TransactionTruth};
 use super::logs::truth::{BatchMark, Truth};
-use super::logs::{candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset};
+use super::logs::{
+    candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset, truncations,
+};
 use super::metadata::election_safety::ElectionSafety;
 use super::metadata::image_rules;
 use super::metadata::metadata_log_matching::MetadataLogMatching;
@@ -29,7 +36,6 @@ use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
 use crate::simulation::scenario::topics::{Cleanup, Tiering, TopicPlan};
 
-const READ_BYTES: usize = 1 << 20;
 /// The timestamp that asks ListOffsets for the log start.
 const EARLIEST: i64 = -2;
 
@@ -40,6 +46,10 @@ struct SeenReplica {
     batches: Vec<BatchMark>,
     /// Its records, if its topic is compacted.
     held: BTreeMap<Offset, KeyedRecord>,
+    /// The offset after the last batch that could not be read because of an injected corruption.
+    readable_from: Offset,
+    /// Whether the whole log was checked since its segments or its leader last changed.
+    is_checked: bool,
 }
 
 /// How the controllers can learn that a broker has returned with old data.
@@ -66,6 +76,9 @@ pub(crate) struct Observer {
     /// See `Scenario::is_only_slow`.
     pub is_only_slow: bool,
     pub rollbacks: BTreeMap<i32, Rollback>,
+    /// The replicas with an injected corruption that may not be repaired yet.
+    pub corrupt: BTreeSet<(i32, TopicIdPartition)>,
+    features: BTreeMap<TopicIdPartition, BTreeSet<Feature>>,
     /// Which records the topics keep, and where: by name, and by id once they exist.
     plans: BTreeMap<String, (Cleanup, Tiering)>,
     kinds: BTreeMap<TopicId, (Cleanup, Tiering)>,
@@ -76,7 +89,7 @@ pub(crate) struct Observer {
     without_power: BTreeSet<i32>,
     newest_leader_epochs: BTreeMap<TopicIdPartition, LeaderEpoch>,
     /// The committed ends that could not be read, because the leader's disk failed in the step that
-    /// committed them.
+    /// committed them, or because its log is corrupt.
     unread_commits: BTreeMap<TopicIdPartition, Offset>,
     matching: LogMatching,
     metadata: MetadataLogMatching,
@@ -180,6 +193,7 @@ impl Observer {
             }
             let ats: Vec<TopicIdPartition> = self.truth.partitions().map(|(at, _)| *at).collect();
             for at in ats {
+                self.count_reassignment(at, &before, image);
                 self.check_candidates(at)?;
             }
         }
@@ -211,6 +225,9 @@ impl Observer {
         self.log_starts.check(node, at, cleanup, now)?;
         if tiering != Tiering::Always {
             return Ok(());
+        }
+        if now.log_start_offset > self.remote_logs.start(at) {
+            self.count_feature(at, Feature::Tiering);
         }
         self.remote_logs.check_local_start(node, at, now.log_start_offset)?;
         let newest = self.metadata.newest().and_then(|image| image.partition(at));
@@ -250,21 +267,22 @@ impl Observer {
                 continue;
             }
             offsets_in_order::check(node, at, before.map(|seen| &seen.inspection), &now)?;
-            let swapped = before.filter(|seen| seen.inspection.swaps != now.swaps && seen.inspection.cuts == now.cuts);
-            let held = Vec::from_iter(
+            let truncated = before.map_or(Ok(()), |seen| truncations::check(node, at, &seen.inspection, &now));
+            let swapped = before.filter(|seen| seen.inspection.swaps < now.swaps && seen.inspection.cuts == now.cuts);
+            let mut removed = Vec::from_iter(
                 swapped.into_iter().flat_map(|seen| seen.held.range(now.log_start_offset..)).map(|(offset, _)| *offset),
             );
             self.check_start(node, at, &now, replicas)?;
             self.replica_changed(node, at, now, replicas)?;
-            if self
-                .replicas
-                .get(&(node, at))
-                .is_some_and(|seen| held.iter().any(|offset| !seen.held.contains_key(offset)))
-            {
+            truncated?;
+            let seen = self.replicas.get(&(node, at)).filter(|_| !self.corrupt.contains(&(node, at)));
+            removed.retain(|offset| seen.is_some_and(|seen| !seen.held.contains_key(offset)));
+            if !removed.is_empty() {
+                self.count_compaction(at, &removed);
                 compaction::check_policy(node, replicas.broker_epoch(), at, published)?;
             }
         }
-        Ok(())
+        truncations::check_reports(node, replicas)
     }
 
     /// Checks a broker's coordinators after a step.
@@ -298,13 +316,24 @@ impl Observer {
             }
             return Ok(());
         }
+        // A replica that was replaced by an empty one counts its cuts and swaps from 0 again.
+        let is_continued = |before: &ReplicaInspection| {
+            (before.cuts, before.swaps) == (now.cuts, now.swaps) && before.log_end_offset <= now.log_end_offset
+        };
         let mut seen = match self.replicas.remove(&(node, at)) {
-            Some(seen) if (seen.inspection.cuts, seen.inspection.swaps) == (now.cuts, now.swaps) => seen,
-            _ => SeenReplica { inspection: now.clone(), batches: Vec::new(), held: BTreeMap::new() },
+            Some(seen) if is_continued(&seen.inspection) => seen,
+            _ => SeenReplica {
+                inspection: now.clone(),
+                batches: Vec::new(),
+                held: BTreeMap::new(),
+                readable_from: 0,
+                is_checked: false,
+            },
         };
         let cleanup = self.cleanup(at);
         let from = seen.batches.last().map_or(now.log_start_offset, |batch| batch.last + 1);
-        let (marks, chunks) = read(replicas, at, from, now.log_end_offset)?;
+        let ReadBatches { marks, chunks, readable_from } = self.read((node, at), replicas, from..now.log_end_offset)?;
+        seen.readable_from = seen.readable_from.max(readable_from);
         let compacted_upto = if cleanup == Cleanup::Keys { self.committed_end(at) } else { 0 };
         self.matching.check(node, at, &marks, compacted_upto)?;
         seen.batches.extend_from_slice(&marks);
@@ -317,6 +346,7 @@ impl Observer {
             let newest = self.newest_leader_epochs.entry(at).or_insert(LeaderEpoch::NONE);
             std::mem::replace(newest, leader.leader_epoch.max(*newest)) < leader.leader_epoch
         });
+        seen.is_checked &= seen.inspection.leader_epoch == now.leader_epoch;
         seen.inspection = now;
         self.committed_by(node, at, &seen, replicas, checked_to, chunks)?;
         if new_leader {
@@ -329,6 +359,7 @@ impl Observer {
         {
             quorum_superset::check(node, at, leader, state)?;
         }
+        seen.is_checked = seen.is_checked || self.check_whole_log(node, at, replicas)?;
         self.replicas.insert((node, at), seen);
         self.check_candidates(at)
     }
@@ -359,7 +390,11 @@ impl Observer {
         let last = seen.batches.partition_point(|batch| batch.last < high_watermark);
         let marks = &seen.batches[first..last];
         if marks.first().is_some_and(|mark| chunks.is_empty() || first_offset(&chunks) > mark.base) {
-            chunks = read(replicas, at, end, high_watermark)?.1;
+            chunks = self.read((node, at), replicas, end..high_watermark)?.chunks;
+        }
+        if self.corrupt.contains(&(node, at)) && (seen.readable_from > end || first_offset(&chunks) > end) {
+            self.unread_commits.insert(at, high_watermark.max(committed));
+            return Ok(());
         }
         self.truth.extend(at, marks, &chunks, self.cleanup(at) == Cleanup::Keys)?;
         let topic = self.metadata.newest().and_then(|image| image.topic(at.topic_id));
@@ -387,7 +422,7 @@ impl Observer {
     ) -> Checked {
         let truth = self.truth.partition(at);
         // Records below the log start are never served.
-        let from = from.max(seen.inspection.log_start_offset);
+        let from = from.max(seen.inspection.log_start_offset).max(seen.readable_from);
         match self.cleanup(at) {
             Cleanup::Keys => {
                 compaction::check(format_args!("broker {node}"), at, (&seen.batches, &seen.held), truth, (from, upto))
@@ -406,6 +441,9 @@ impl Observer {
     /// Checks a leader's response that records are deleted on all live replicas.
     pub fn deletion_done(&mut self, news: &DeletionEvent) -> Checked {
         let DeletionEvent::Done { at, low_watermark, live } = news else { return Ok(()) };
+        if *low_watermark > 0 {
+            self.count_feature(*at, Feature::DeleteRecords);
+        }
         if self.tiering(*at) == Tiering::Always {
             self.remote_logs.check_deleted(*at, *low_watermark)?;
         }
@@ -433,32 +471,4 @@ impl Observer {
 fn first_offset(chunks: &[Bytes]) -> Offset {
     let first = chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).next();
     first.and_then(Result::ok).map_or(Offset::MAX, |batch| batch.base_offset())
-}
-
-/// Reads a replica's batches from one offset to another.
-fn read(
-    replicas: &SteppedReplicas,
-    at: TopicIdPartition,
-    from: Offset,
-    upto: Offset,
-) -> Result<(Vec<BatchMark>, Vec<Bytes>), Violation> {
-    let unreadable = |why: String| Violation::new("logs are readable", format!("{at}: {why}"));
-    let (mut marks, mut chunks, mut next) = (Vec::new(), Vec::new(), from);
-    while next < upto {
-        let read = replicas.inspect_log(at, next, READ_BYTES).map_err(|error| unreadable(error.to_string()))?;
-        let before = next;
-        for batch in read.iter().flat_map(|chunk| split_batches(chunk.clone(), false)) {
-            let batch = batch.map_err(|error| unreadable(error.to_string()))?;
-            if batch.last_offset() < next {
-                continue;
-            }
-            marks.push(BatchMark::of(&batch));
-            next = batch.last_offset() + 1;
-        }
-        chunks.extend(read);
-        if next == before {
-            return Err(unreadable(format!("nothing can be read at {next} of {upto}")));
-        }
-    }
-    Ok((marks, chunks))
 }
