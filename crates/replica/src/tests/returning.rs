@@ -1,14 +1,15 @@
 //! Tests a replica of a compacted topic that comes back after the other replicas have compacted their logs.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_metadata::ConfigResource;
 use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, split_batches};
-use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, ProducerEpoch, ProducerId};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
 
-use super::cluster::{AT, Cluster, await_condition, ids};
+use super::cluster::{AT, Cluster, await_condition, ids, now_ms};
 use crate::partition::Partition;
 use crate::{Acks, AppendOrigin};
 
@@ -102,9 +103,43 @@ fn leave_early(cluster: &mut Cluster) {
     put(cluster, None, "committed", Some("new"));
 }
 
+fn join(cluster: &mut Cluster, id: i32) {
+    cluster.boot(id);
+    await_condition("the broker is in sync", || cluster.controller.partition().isr.contains(&BrokerId(id)));
+}
+
 fn come_back(cluster: &mut Cluster) {
-    cluster.boot(3);
-    await_condition("broker 3 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(3)));
+    join(cluster, 3);
+    assert_eq!(cluster.manager(3).repair_status().quarantine.len(), 0, "nothing is lost");
+}
+
+fn stop(cluster: &mut Cluster, id: i32) {
+    let end = cluster.state(id).log_end_offset;
+    await_condition("the broker knows what is committed", || cluster.state(id).high_watermark >= end);
+    cluster.stop(id);
+    cluster.controller.fence(&[id]);
+}
+
+fn assign(cluster: &Cluster, brokers: &[i32]) {
+    cluster.controller.change_partition(|partition| {
+        (partition.replicas, partition.directories) = (ids(brokers), vec![DirectoryId::ZERO; brokers.len()]);
+    });
+}
+
+/// Restarts broker 2 with a new copy of broker 1's log, without the batches in `gap`, and elects it.
+fn lead_with_new_copy(cluster: &mut Cluster, gap: Range<Offset>) {
+    let stored = replica(cluster, 1).inspect_log(0, 1 << 20).unwrap().concat();
+    let batches = split_batches(stored.into(), false).map(Result::unwrap);
+    assert!(replica(cluster, 2).withdraw());
+    replica(cluster, 2).with_open_log(|log| {
+        log.reset_to(0).unwrap();
+        for batch in batches.filter(|batch| !gap.contains(&batch.base_offset())) {
+            log.append_as_follower(batch.into_bytes(), WallTime(now_ms())).unwrap();
+        }
+    });
+    cluster.stop(2);
+    cluster.boot(2);
+    cluster.controller.elect(2, &[1, 2]);
 }
 
 #[test]
@@ -128,15 +163,70 @@ fn tombstones_and_markers_stay_until_every_replica_has_them() {
 fn a_broker_that_was_no_replica_meanwhile_copies_the_log_again() {
     let mut cluster = compacted();
     leave_early(&mut cluster);
-    let assign = |cluster: &Cluster, brokers: &[i32]| {
-        cluster.controller.change_partition(|partition| {
-            (partition.replicas, partition.directories) = (ids(brokers), vec![DirectoryId::ZERO; brokers.len()]);
-        });
-    };
     assign(&cluster, &[1, 2]);
     compact(&cluster, &[1]);
     assert_eq!(kept(&cluster, 1), ["committed=new"]);
     assign(&cluster, &[1, 2, 3]);
     come_back(&mut cluster);
     assert_eq!(kept(&cluster, 3), ["committed=new"]);
+}
+
+#[test]
+fn a_leader_that_received_a_compacted_log_has_an_old_replica_copy_it_again() {
+    let mut cluster = compacted();
+    leave_early(&mut cluster);
+    assign(&cluster, &[1, 2]);
+    compact(&cluster, &[1]);
+    lead_with_new_copy(&mut cluster, 0..0);
+    assign(&cluster, &[1, 2, 3]);
+    come_back(&mut cluster);
+    assert_eq!(kept(&cluster, 3), ["committed=new"]);
+}
+
+#[test]
+fn a_restart_of_the_leader_raises_no_alarm() {
+    let mut cluster = compacted();
+    put(&cluster, None, "key", Some("stays"));
+    stop(&mut cluster, 3);
+    compact(&cluster, &[2]);
+    stop(&mut cluster, 2);
+    join(&mut cluster, 2);
+    cluster.controller.elect(2, &[1, 2]);
+    come_back(&mut cluster);
+    assert_eq!(kept(&cluster, 3), ["key=stays"]);
+}
+
+/// Kafka and releases before 0.4.0 leave such gaps.
+#[test]
+fn a_gap_between_two_epochs_is_no_truncation() {
+    let mut cluster = compacted();
+    let epoch = cluster.controller.partition().leader_epoch;
+    put(&cluster, None, "key", Some("stays"));
+    let value = put(&cluster, None, "deleted", Some("old"));
+    put(&cluster, None, "deleted", None);
+    stop(&mut cluster, 3);
+    cluster.controller.elect(1, &[1, 2]);
+    let epoch_end = put(&cluster, None, "filler", Some(""));
+    lead_with_new_copy(&mut cluster, value..epoch_end);
+    assert_eq!(replica(&cluster, 2).offset_for_leader_epoch(None, epoch).unwrap(), Some((epoch, epoch_end)));
+    come_back(&mut cluster);
+    assert_eq!(kept(&cluster, 3), ["key=stays"]);
+}
+
+#[test]
+fn a_follower_gets_compacted_values_back_if_their_successors_are_lost() {
+    let mut cluster = compacted();
+    put(&cluster, None, "other", Some("stays"));
+    put(&cluster, None, "key", Some("old"));
+    put(&cluster, None, "last", Some("stays"));
+    stop(&mut cluster, 3);
+    put(&cluster, None, "key", Some("lost"));
+    compact(&cluster, &[2]);
+    stop(&mut cluster, 2);
+    cluster.kill(1);
+    cluster.boot(3);
+    cluster.controller.elect(3, &[3]);
+    join(&mut cluster, 2);
+    assert_eq!(kept(&cluster, 2), ["other=stays", "key=old", "last=stays"]);
+    assert_eq!(cluster.manager(2).repair_status().quarantine.len(), 1);
 }
