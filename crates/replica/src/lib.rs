@@ -83,7 +83,8 @@ pub use metered_bucket::BucketTraffic;
 pub use metrics::{
     AssignedPartitions, BucketMeasures, LedPartition, RemoteMeasures, ReplicaMeasures, ReplicaMetrics, TopicTraffic,
 };
-pub use partition::{Appender, LogExtent, ReplicaDescription, ValidBatch};
+pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
+pub use scrub::keys::{HashedRecord, KeyScan};
 pub use raftsman_log::TransactionMarker;
 pub use repair::SkipOutcome;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};

@@ -14,6 +14,7 @@
 //! | troubleshooting | `cluster::{mistakes, formation, identity, full_disk, failed_directories}`, `disk_faults` |
 
 mod changes;
+mod comparing;
 mod growth;
 mod health;
 mod reform;

@@ -31,7 +31,7 @@ fn create_and_fill(cluster: &ProcessCluster, assignment: &str, records: usize) {
 }
 
 /// The files of the topic's first partition with this extension, oldest first.
-fn files(node: &ProcessNode, extension: &str) -> Vec<PathBuf> {
+pub fn files(node: &ProcessNode, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(node.data().join(format!("{TOPIC}-0"))).expect("the replica exists");
     let paths = entries.map(|entry| entry.expect("listed").path());
     let mut paths = Vec::from_iter(paths.filter(|path| path.extension().is_some_and(|it| it == extension)));
@@ -48,7 +48,7 @@ fn flip_bit(path: &Path, position: usize) {
 }
 
 #[track_caller]
-fn assert_verify(node: &ProcessNode, flags: &str, is_ok: bool, texts: &[&str]) -> String {
+pub fn assert_verify(node: &ProcessNode, flags: &str, is_ok: bool, texts: &[&str]) -> String {
     let mut verify = start_tool(node, &format!("verify {flags}"), |_| ());
     let (status, output) = (verify.wait(2 * WAIT_TIMEOUT), verify.output());
     assert!(status.success() == is_ok && texts.iter().all(|text| output.contains(text)), "{status}: {output}");

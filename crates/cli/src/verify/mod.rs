@@ -1,20 +1,22 @@
 //! `raftsman verify`: scrubs all replicas of some topics now, and compares them with each other.
 //!
 //! The command keeps all state, so the brokers stop reading when it ends. Reading order: `replica`,
-//! `broker`, `comparison`, `report`.
+//! `broker`, `comparison`, `bounds`, `live_keys`, `partition`, `report`.
 
+mod bounds;
 mod broker;
 mod comparison;
+mod live_keys;
+mod partition;
 mod progress;
 mod replica;
 mod report;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use futures::future::join_all;
 use raftsman_client::{Client, Metadata};
 use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
@@ -22,6 +24,7 @@ use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, StableSort, TopicIdPartition};
 
 use broker::Round;
+use partition::PartitionCheck;
 use progress::Progress;
 use replica::ReplicaCheck;
 use report::Report;
@@ -42,6 +45,9 @@ pub struct Arguments {
     /// How long to wait for a broker or a repair that makes no progress, in milliseconds.
     #[arg(long, default_value_t = 60_000, value_name = "MS")]
     timeout_ms: u32,
+    /// How many keys of a compacted partition to compare in one pass. Each takes about 50 bytes per replica in this command.
+    #[arg(long, default_value = "500000", value_name = "COUNT")]
+    max_keys: NonZeroUsize,
 }
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
@@ -62,20 +68,26 @@ async fn verify(client: &Client, arguments: &Arguments, connection_flags: &str) 
         replica.give_up(Some("the broker is down"));
     }
     let (progress, timeout) = (Progress::default(), Duration::from_millis(arguments.timeout_ms.into()));
-    let mut round = Round { client, describe_only: true, throttle: arguments.throttle, timeout, progress: &progress };
+    let failed_brokers = Default::default();
+    let round = Round { client, throttle: arguments.throttle, timeout, progress: &progress, failed_brokers };
     progress.expect(replicas.len(), 0);
-    on_all_brokers(&round, &mut replicas).await;
+    round.describe(replicas.iter_mut().collect()).await;
     replicas.chunk_by_mut(|a, b| a.at == b.at).for_each(comparison::plan);
     progress.expect(replicas.len(), replicas.iter().map(|replica| replica.total.size_bytes.unsigned_abs()).sum());
-    round.describe_only = false;
-    on_all_brokers(&round, &mut replicas).await;
+    round.read(replicas.iter_mut().collect()).await;
+    let mut partitions = Vec::from_iter(replicas.chunk_by_mut(|a, b| a.at == b.at).map(PartitionCheck::new));
+    partition::compare_bounds(&round, &mut partitions).await;
+    // One partition at a time, so that the limit on keys bounds the memory.
+    for partition in &mut partitions {
+        partition.compare_keys(&round, arguments.max_keys.get()).await;
+    }
     progress.end();
     // Unless it was named, a topic that was deleted meanwhile is no failure. Without a response, all replicas count.
     if let Ok(current) = client.describe_topics(None).await {
         let exists = |it: &ReplicaCheck| current.topics.get(&it.topic).is_some_and(|topic| topic.id == it.at.topic_id);
-        replicas.retain(|replica| has_names || exists(replica));
+        partitions.retain(|partition| has_names || exists(&partition.replicas[0]));
     }
-    let mut report = Report::of(&replicas, connection_flags);
+    let mut report = Report::of(&partitions, connection_flags);
     let hidden = (hidden > 0).then(|| count(hidden as usize, "topic"));
     report.problems.extend(hidden.map(|topics| format!("Not checked: {topics} without the permission Describe")));
     Ok(report)
@@ -102,12 +114,4 @@ fn select(metadata: &Metadata, names: &[String]) -> Result<Vec<ReplicaCheck>, Fa
     }
     replicas.stable_sort_by_key(|replica| (replica.topic.clone(), replica.at.partition, replica.node_id));
     Ok(replicas)
-}
-
-async fn on_all_brokers(round: &Round<'_>, replicas: &mut [ReplicaCheck]) {
-    let mut queues: BTreeMap<i32, VecDeque<&mut ReplicaCheck>> = BTreeMap::new();
-    for replica in replicas.iter_mut().filter(|replica| replica.is_pending()) {
-        queues.entry(replica.node_id).or_default().push_back(replica);
-    }
-    join_all(queues.into_iter().map(|(node_id, queue)| round.run(node_id, queue))).await;
 }

@@ -35,7 +35,7 @@ impl Progress {
         let ((replicas, bytes), (complete, read)) = (self.total.get(), self.done.get());
         let mut line = format!("Progress: {complete} of {}", count(replicas, "replica"));
         if bytes > 0 {
-            // Records that are written meanwhile are read too.
+            // Records that are written meanwhile are read too, and compacted logs are read again.
             line += &format!(", {} of {}", size(read), size(bytes.max(read)));
         }
         self.line.borrow_mut().show(&line, is_last);

@@ -3,8 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use raftsman_protocol::messages::verify_replicas::{VerifiableReplica, VerifiedReplica};
+use raftsman_protocol::messages::verify_replicas::{ConsumerView, VerifiableReplica, VerifiedReplica};
 use raftsman_types::{Offset, TopicIdPartition};
+
+use super::live_keys::LiveKeys;
 
 /// A difference between replicas is located in one of this many parts of the compared offsets.
 const PARTS: u64 = 64;
@@ -27,6 +29,15 @@ pub struct ReplicaCheck {
     pub state: State,
     /// The committed offsets that all replicas of the partition should have unchanged.
     pub compared: Range<Offset>,
+    /// The highest log start offset of the partition's replicas, as consumers see it.
+    pub common_start: Offset,
+    /// The offset up to which the outcome of transactions, or the live keys, are compared.
+    pub stable_offset: Offset,
+    /// Part of the replica's description, unless the broker runs release 0.3.0.
+    pub view: Option<ConsumerView>,
+    /// Set if this check scans keys instead of scrubbing.
+    pub keys: Option<LiveKeys>,
+    is_repeated: bool,
     /// The first corruption that was seen. It is repaired if the check is complete.
     pub corruption: Option<String>,
     /// The latest description of the log, with the counts and digests of all responses.
@@ -36,7 +47,20 @@ pub struct ReplicaCheck {
 impl ReplicaCheck {
     pub fn new(at: TopicIdPartition, topic: Arc<str>, node_id: i32) -> ReplicaCheck {
         let (state, total) = (State::Pending(None), VerifiedReplica::default());
-        ReplicaCheck { at, topic, node_id, state, compared: 0..0, corruption: None, total }
+        ReplicaCheck {
+            at,
+            topic,
+            node_id,
+            state,
+            compared: 0..0,
+            common_start: 0,
+            stable_offset: 0,
+            view: None,
+            keys: None,
+            is_repeated: false,
+            corruption: None,
+            total,
+        }
     }
 
     pub fn partition_name(&self) -> String {
@@ -45,6 +69,25 @@ impl ReplicaCheck {
 
     pub fn is_pending(&self) -> bool {
         matches!(self.state, State::Pending(_))
+    }
+
+    /// Whether the replica is intact, and its broker can tell what consumers would see.
+    pub fn is_comparable(&self) -> bool {
+        self.state == State::Complete && self.view.is_some()
+    }
+
+    pub fn first_suspect(&self) -> Option<Offset> {
+        self.keys.as_ref()?.first_offset()
+    }
+
+    /// Makes this planned check a scan that confirms the suspects of an earlier scan.
+    pub fn confirm_suspects_of(&mut self, earlier: ReplicaCheck) {
+        match earlier.first_suspect() {
+            Some(offset) => self.total.next_offset = offset,
+            None => self.state = State::Complete,
+        }
+        self.keys = earlier.keys;
+        self.keys.iter_mut().for_each(LiveKeys::begin_confirmation);
     }
 
     pub fn offsets_per_digest(&self) -> i64 {
@@ -59,6 +102,9 @@ impl ReplicaCheck {
             compare_from: self.compared.start,
             end_offset: self.compared.end,
             offsets_per_digest: self.offsets_per_digest(),
+            common_start: self.common_start,
+            stable_offset: self.stable_offset,
+            key_scan: self.keys.as_ref().map(|keys| keys.scan.clone()),
         }
     }
 
@@ -74,17 +120,37 @@ impl ReplicaCheck {
             (None, None) => State::Pending(None),
         };
         self.corruption = self.corruption.take().or(corruption);
+        self.view = response.view.take().or(self.view.take());
+        if let Some(keys) = &mut self.keys {
+            keys.apply(&std::mem::take(&mut response.hashed_records), response.log_start_offset);
+        }
         let before = std::mem::take(&mut self.total);
-        response.digests.resize(response.digests.len().max(before.digests.len()), 0);
-        response.digests.iter_mut().zip(before.digests).for_each(|(sum, digest)| *sum = sum.wrapping_add(digest));
         self.total = VerifiedReplica {
+            digests: sum(before.digests, &response.digests),
+            aborted_digests: sum(before.aborted_digests, &response.aborted_digests),
+            aborted_index_error: before.aborted_index_error.or(response.aborted_index_error),
+            max_timestamp_below_start: before.max_timestamp_below_start.max(response.max_timestamp_below_start),
             read_bytes: before.read_bytes + response.read_bytes,
             rebuilt_files: before.rebuilt_files + response.rebuilt_files,
             rewritten_offset: before.rewritten_offset.max(response.rewritten_offset),
             is_compacted: before.is_compacted || response.is_compacted,
             ..response
         };
-        !self.is_pending() || self.total.next_offset > before.next_offset
+        let has_progressed = !self.is_pending() || self.total.next_offset > before.next_offset;
+        if self.state == State::Complete {
+            self.repeat_if_index_was_corrupt();
+        }
+        has_progressed
+    }
+
+    /// A scrub rebuilds the index of aborted transactions last, so only a second scrub can use the new index.
+    fn repeat_if_index_was_corrupt(&mut self) {
+        let Some(cause) = self.total.aborted_index_error.take() else { return };
+        let was_repeated = std::mem::replace(&mut self.is_repeated, true);
+        self.state = if was_repeated { State::NotChecked(cause.to_string()) } else { State::Pending(None) };
+        self.total.next_offset = 0;
+        self.total.digests.clear();
+        self.total.aborted_digests.clear();
     }
 
     /// Ends a pending check. Without a `cause`, the reason is the one that the broker gave last.
@@ -93,4 +159,10 @@ impl ReplicaCheck {
             self.state = State::NotChecked(cause.or(own.as_deref()).unwrap_or("no progress").to_owned());
         }
     }
+}
+
+fn sum(mut digests: Vec<i64>, more: &[i64]) -> Vec<i64> {
+    digests.resize(digests.len().max(more.len()), 0);
+    digests.iter_mut().zip(more).for_each(|(sum, digest)| *sum = sum.wrapping_add(*digest));
+    digests
 }

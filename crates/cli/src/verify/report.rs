@@ -1,16 +1,22 @@
 //! The result of a verification. No I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use raftsman_health::with_flags;
 use raftsman_tools::output::count;
 use raftsman_types::listed;
 
-use super::comparison::{Difference, compare};
+use super::comparison::{Difference, Mismatch, group};
+use super::partition::PartitionCheck;
 use super::replica::{ReplicaCheck, State};
 use crate::units::size;
 
 const MAX_NAMES: usize = 10;
+const OLD_BROKER: &str = "the broker runs 0.3.0, so its log start offsets, transactions and live keys were not compared; \
+    run this command again after its upgrade";
+const REMEDY: &str = "Remedy: find out which replica is right, for example with raftsman kafka-dump-log; the majority can \
+    be wrong. Stop each broker with a wrong replica, and wait until a right one leads. Then move the wrong replica's \
+    directory out of the log directory, keep it, and start the broker, which copies the partition from the leader.";
 
 #[derive(Debug, Default)]
 pub struct Report {
@@ -20,11 +26,11 @@ pub struct Report {
 }
 
 impl Report {
-    /// `replicas` are ordered by partition.
-    pub fn of(replicas: &[ReplicaCheck], connection_flags: &str) -> Report {
+    pub fn of(partitions: &[PartitionCheck<'_>], connection_flags: &str) -> Report {
+        let replicas = Vec::from_iter(partitions.iter().flat_map(|partition| partition.replicas.iter()));
         let mut report = Report::default();
         let mut unchecked: BTreeMap<(i32, &str), Vec<String>> = BTreeMap::new();
-        for replica in replicas {
+        for replica in &replicas {
             let name = format!("{} on node {}", replica.partition_name(), replica.node_id);
             match (&replica.state, &replica.corruption) {
                 (State::Complete, Some(cause)) => report.notes.push(format!("Repaired: {name}: {cause}")),
@@ -42,27 +48,29 @@ impl Report {
                 report.notes.push(format!("Rebuilt: {files} of {name} (indexes, snapshots or checkpoints)"));
             }
         }
+        for replica in partitions.iter().filter(|it| it.replicas.len() > 1).flat_map(|it| it.replicas.iter()) {
+            if replica.state == State::Complete && !replica.is_comparable() {
+                unchecked.entry((replica.node_id, OLD_BROKER)).or_default().push(replica.partition_name());
+            }
+        }
         for ((node_id, cause), partitions) in unchecked {
             let cause = with_flags(cause, connection_flags);
             report.problems.push(format!("Not checked: {} on node {node_id}: {cause}", listed(&partitions, MAX_NAMES)));
         }
-        for partition in replicas.chunk_by(|a, b| a.at == b.at) {
-            report.problems.extend(compare(partition).map(|difference| describe(&partition[0], &difference)));
+        for partition in partitions {
+            let name = partition.replicas[0].partition_name();
+            report
+                .problems
+                .extend(partition.differences.iter().map(|it| format!("Different: {name} {}", describe(it))));
         }
-        report.summarize(replicas);
+        if partitions.iter().any(|partition| !partition.differences.is_empty()) {
+            report.problems.push(REMEDY.to_owned());
+        }
+        report.summarize(&replicas);
         report
     }
 
-    fn summarize(&mut self, replicas: &[ReplicaCheck]) {
-        let topics = |is_included: fn(&ReplicaCheck) -> bool| {
-            let names =
-                BTreeSet::from_iter(replicas.iter().filter(|it| is_included(it)).map(|it| it.topic.to_string()));
-            (!names.is_empty()).then(|| listed(names, MAX_NAMES))
-        };
-        let compacted =
-            topics(|it| it.total.is_compacted && it.total.compacted_offset.max(it.total.rewritten_offset) > 0);
-        self.notes
-            .extend(compacted.map(|names| format!("Note: compacted records are checked, but not compared: {names}")));
+    fn summarize(&mut self, replicas: &[&ReplicaCheck]) {
         let complete = replicas.iter().filter(|replica| replica.state == State::Complete).count();
         let partitions = count(replicas.chunk_by(|a, b| a.at == b.at).count(), "partition");
         let bytes = size(replicas.iter().map(|replica| replica.total.read_bytes.unsigned_abs()).sum());
@@ -71,13 +79,43 @@ impl Report {
     }
 }
 
-fn describe(replica: &ReplicaCheck, Difference { offsets, groups }: &Difference) -> String {
-    let group = |nodes: &Vec<i32>| Vec::from_iter(nodes.iter().map(|id| format!("node {id}"))).join(" and ");
-    format!(
-        "Different: {} has other records within offsets {}-{} on {}",
-        replica.partition_name(),
-        offsets.start,
-        offsets.end - 1,
-        Vec::from_iter(groups.iter().map(group)).join(" than on ")
-    )
+fn describe(difference: &Difference) -> String {
+    match difference {
+        Difference::Records(mismatch) => format!("has other records {}", locate(mismatch)),
+        Difference::Aborted(mismatch) => format!("has other aborted transactions {}", locate(mismatch)),
+        Difference::LogStart(starts) => {
+            let starts = group(starts.iter().copied()).into_iter().map(|(ids, at)| format!("{at} on {}", nodes(&ids)));
+            format!(
+                "has the log start offset {}. If a replica with a later start leads, the others delete their older records",
+                Vec::from_iter(starts).join(", but ")
+            )
+        }
+        Difference::OpenTransaction { node_id, transaction, ended_on } => format!(
+            "has an open transaction on node {node_id} that has ended on {}: producer {}, from offset {}",
+            nodes(ended_on),
+            transaction.producer_id,
+            transaction.first_offset
+        ),
+        Difference::LiveKeys(unmatched) => {
+            let groups = group(unmatched.clone());
+            let details = groups.iter().filter_map(|(ids, records)| {
+                let keys = count(records.count, "key");
+                Some(format!("{keys} on {} (first at offset {})", nodes(ids), records.first_offset?))
+            });
+            format!(
+                "has other live keys on {}. Deleted, missing or different on another replica: {}",
+                Vec::from_iter(groups.iter().map(|(ids, _)| nodes(ids))).join(" than on "),
+                Vec::from_iter(details).join(", ")
+            )
+        }
+    }
+}
+
+fn locate(Mismatch { offsets, groups }: &Mismatch) -> String {
+    let groups = Vec::from_iter(groups.iter().map(|ids| nodes(ids))).join(" than on ");
+    format!("within offsets {}-{} on {groups}", offsets.start, offsets.end - 1)
+}
+
+fn nodes(ids: &[i32]) -> String {
+    Vec::from_iter(ids.iter().map(|id| format!("node {id}"))).join(" and ")
 }

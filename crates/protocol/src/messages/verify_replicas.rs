@@ -71,29 +71,94 @@ pub struct VerifiableReplica {
     pub end_offset: i64,
     /// Version 0.
     pub offsets_per_digest: i64,
+    /// Version 0, tag 0, default 0.
+    pub common_start: i64,
+    /// Version 0, tag 1, default 0.
+    pub stable_offset: i64,
+    /// Version 0, tag 2, nullable, default null.
+    pub key_scan: Option<KeyScan>,
 }
 
 impl VerifiableReplica {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let mut value = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             next_offset: r.i64()?,
             compare_from: r.i64()?,
             end_offset: r.i64()?,
             offsets_per_digest: r.i64()?,
+            common_start: 0,
+            stable_offset: 0,
+            key_scan: None,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.common_start = r.i64()?,
+                1 => value.stable_offset = r.i64()?,
+                2 => value.key_scan = r.nullable_tagged_struct(|r| KeyScan::decode(r, version))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i64(self.next_offset);
         w.i64(self.compare_from);
         w.i64(self.end_offset);
         w.i64(self.offsets_per_digest);
+        let has_common_start = self.common_start != 0;
+        let has_stable_offset = self.stable_offset != 0;
+        let has_key_scan = self.key_scan.is_some();
+        w.uvarint(u32::from(has_common_start) + u32::from(has_stable_offset) + u32::from(has_key_scan));
+        if has_common_start {
+            w.tagged_field(0, |w| {
+                w.i64(self.common_start);
+                Ok(())
+            })?;
+        }
+        if has_stable_offset {
+            w.tagged_field(1, |w| {
+                w.i64(self.stable_offset);
+                Ok(())
+            })?;
+        }
+        if has_key_scan {
+            w.tagged_field(2, |w| {
+                w.nullable_tagged_struct(self.key_scan.as_ref(), |w, value| value.encode(w, version))
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// Part of `VerifyReplicasRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct KeyScan {
+    /// Version 0.
+    pub seed: i64,
+    /// Version 0.
+    pub first_hash: i64,
+    /// Version 0.
+    pub last_hash: i64,
+}
+
+impl KeyScan {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { seed: r.i64()?, first_hash: r.i64()?, last_hash: r.i64()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.seed);
+        w.i64(self.first_hash);
+        w.i64(self.last_hash);
         w.uvarint(0);
         Ok(())
     }
@@ -180,11 +245,21 @@ pub struct VerifiedReplica {
     pub rewritten_offset: i64,
     /// Version 0.
     pub digests: Vec<i64>,
+    /// Version 0, tag 0, nullable, default null.
+    pub view: Option<ConsumerView>,
+    /// Version 0, tag 1, default 0.
+    pub max_timestamp_below_start: i64,
+    /// Version 0, tag 2.
+    pub aborted_digests: Vec<i64>,
+    /// Version 0, tag 3, nullable, default null.
+    pub aborted_index_error: Option<Str>,
+    /// Version 0, tag 4.
+    pub hashed_records: Vec<HashedRecord>,
 }
 
 impl VerifiedReplica {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let mut value = Self {
             unavailable: r.nullable_string(true)?,
             corruption: r.nullable_string(true)?,
             is_unrecoverable: r.bool()?,
@@ -200,12 +275,28 @@ impl VerifiedReplica {
             rebuilt_files: r.i32()?,
             rewritten_offset: r.i64()?,
             digests: r.array(true, 8, Reader::i64)?,
+            view: None,
+            max_timestamp_below_start: 0,
+            aborted_digests: Vec::new(),
+            aborted_index_error: None,
+            hashed_records: Vec::new(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.view = r.nullable_tagged_struct(|r| ConsumerView::decode(r, version))?,
+                1 => value.max_timestamp_below_start = r.i64()?,
+                2 => value.aborted_digests = r.array(true, 8, Reader::i64)?,
+                3 => value.aborted_index_error = r.nullable_string(true)?,
+                4 => value.hashed_records = r.array(true, 34, |r| HashedRecord::decode(r, version))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.nullable_string(self.unavailable.as_ref(), true)?;
         w.nullable_string(self.corruption.as_ref(), true)?;
         w.bool(self.is_unrecoverable);
@@ -224,6 +315,143 @@ impl VerifiedReplica {
             w.i64(*value);
             Ok(())
         })?;
+        let has_view = self.view.is_some();
+        let has_max_timestamp_below_start = self.max_timestamp_below_start != 0;
+        let has_aborted_digests = !self.aborted_digests.is_empty();
+        let has_aborted_index_error = self.aborted_index_error.is_some();
+        let has_hashed_records = !self.hashed_records.is_empty();
+        w.uvarint(
+            u32::from(has_view)
+                + u32::from(has_max_timestamp_below_start)
+                + u32::from(has_aborted_digests)
+                + u32::from(has_aborted_index_error)
+                + u32::from(has_hashed_records),
+        );
+        if has_view {
+            w.tagged_field(0, |w| w.nullable_tagged_struct(self.view.as_ref(), |w, value| value.encode(w, version)))?;
+        }
+        if has_max_timestamp_below_start {
+            w.tagged_field(1, |w| {
+                w.i64(self.max_timestamp_below_start);
+                Ok(())
+            })?;
+        }
+        if has_aborted_digests {
+            w.tagged_field(2, |w| {
+                w.array(&self.aborted_digests, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
+        if has_aborted_index_error {
+            w.tagged_field(3, |w| w.nullable_string(self.aborted_index_error.as_ref(), true))?;
+        }
+        if has_hashed_records {
+            w.tagged_field(4, |w| w.array(&self.hashed_records, true, |w, value| value.encode(w, version)))?;
+        }
+        Ok(())
+    }
+}
+
+/// Part of `VerifyReplicasResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct ConsumerView {
+    /// Version 0.
+    pub start_offset: i64,
+    /// Version 0.
+    pub last_stable_offset: i64,
+    /// Version 0.
+    pub log_end_offset: i64,
+    /// Version 0.
+    pub retention_cutoff_ms: i64,
+    /// Version 0.
+    pub open_transactions: Vec<OpenTransaction>,
+}
+
+impl ConsumerView {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            start_offset: r.i64()?,
+            last_stable_offset: r.i64()?,
+            log_end_offset: r.i64()?,
+            retention_cutoff_ms: r.i64()?,
+            open_transactions: r.array(true, 17, |r| OpenTransaction::decode(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.i64(self.start_offset);
+        w.i64(self.last_stable_offset);
+        w.i64(self.log_end_offset);
+        w.i64(self.retention_cutoff_ms);
+        w.array(&self.open_transactions, true, |w, value| value.encode(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `VerifyReplicasResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct OpenTransaction {
+    /// Version 0.
+    pub producer_id: i64,
+    /// Version 0.
+    pub first_offset: i64,
+}
+
+impl OpenTransaction {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { producer_id: r.i64()?, first_offset: r.i64()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.producer_id);
+        w.i64(self.first_offset);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `VerifyReplicasResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct HashedRecord {
+    /// Version 0.
+    pub key_hash: i64,
+    /// Version 0.
+    pub offset: i64,
+    /// Version 0.
+    pub timestamp: i64,
+    /// Version 0.
+    pub value_hash: i64,
+    /// Version 0.
+    pub is_tombstone: bool,
+}
+
+impl HashedRecord {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            key_hash: r.i64()?,
+            offset: r.i64()?,
+            timestamp: r.i64()?,
+            value_hash: r.i64()?,
+            is_tombstone: r.bool()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.key_hash);
+        w.i64(self.offset);
+        w.i64(self.timestamp);
+        w.i64(self.value_hash);
+        w.bool(self.is_tombstone);
         w.uvarint(0);
         Ok(())
     }

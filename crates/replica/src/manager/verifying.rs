@@ -7,17 +7,22 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftsman_records::{BatchHeader, crc32c};
+use raftsman_records::{BatchHeader, crc32c, split_batches};
 use raftsman_tiering::Examined;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use crate::partition::{LogExtent, Partition, ScrubError};
+use crate::partition::{ConsumerView, LogExtent, Partition, ScrubError};
+use crate::scrub::aborted::AbortedFilter;
+use crate::scrub::keys::{HashedRecord, KeyScan};
 use crate::scrub::pacer::Pacer;
 use crate::{Corruption, RepairStatus, ReplicaManager};
 
 /// The time budget of one `verify` call. When it is used up, the call finishes its current segment and returns.
 const CALL_DURATION: Duration = Duration::from_secs(1);
 const MAX_DIGESTS: i64 = 64;
+const MAX_HASHED_RECORDS: usize = 50_000;
+/// The number of offsets whose aborted transactions a scrub holds in memory.
+const ABORTED_WINDOW: i64 = 100_000;
 
 /// The next part of a replica to verify.
 #[derive(Debug, Clone)]
@@ -28,6 +33,24 @@ pub struct VerifyStep {
     /// this range. Verification continues at least to the end of the range.
     pub compared: Range<Offset>,
     pub offsets_per_digest: i64,
+    /// The highest log start offset of all replicas.
+    pub common_start: Offset,
+    /// The offset up to which the outcome of transactions is compared, or keys are scanned.
+    pub stable_offset: Offset,
+    /// Asks for [`Verified::hashed_records`] instead of a scrub.
+    pub key_scan: Option<KeyScan>,
+}
+
+impl VerifyStep {
+    fn add_to_digests(&self, digests: &mut Vec<i64>, header: &BatchHeader) {
+        if self.compared.contains(&header.last_offset()) {
+            let part = header.last_offset().saturating_sub(self.compared.start) / self.offsets_per_digest.max(1);
+            let part = part.min(MAX_DIGESTS - 1) as usize;
+            digests.resize(digests.len().max(part + 1), 0);
+            let identity = i128::from(header.base_offset) << 32 | i128::from(header.crc);
+            digests[part] = digests[part].wrapping_add(crc32c(&identity.to_be_bytes()).into());
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +78,22 @@ pub struct Verified {
     /// sum over batches. It therefore does not depend on segment boundaries, and the results of several steps can be
     /// added.
     pub digests: Vec<i64>,
+    /// Like `digests`, for the batches that `read_committed` consumers skip.
+    pub aborted_digests: Vec<i64>,
+    /// Why `aborted_digests` are incomplete. The scrub continues, and rebuilds the index when it ends.
+    pub aborted_index_error: Option<String>,
+    /// The newest timestamp of the batches below `VerifyStep::common_start`, or 0.
+    pub max_timestamp_below_start: i64,
+    /// Set if the replica is only described.
+    pub view: Option<ConsumerView>,
+    pub hashed_records: Vec<HashedRecord>,
+}
+
+/// The aborted transactions for the batches of a segment below `end`.
+#[derive(Default)]
+struct AbortedWindow {
+    filter: AbortedFilter,
+    end: Option<Offset>,
 }
 
 #[derive(Debug, Clone)]
@@ -136,20 +175,32 @@ impl ReplicaManager {
                 }
                 (Some(finding), _) => Some(VerifyProblem::Corrupt(finding.message.clone())),
                 (None, None) => Some(ScrubError::Offline.into()),
-                _ if describe_only => None,
+                (None, Some((_, replica))) if describe_only => {
+                    verified.view = Some(replica.consumer_view());
+                    None
+                }
                 // This replica cannot be compared until its high watermark reaches the end of the range, because only
                 // committed records are certain to be the same on all replicas.
                 (None, Some((LogExtent { high_watermark, .. }, _))) if high_watermark < step.compared.end => {
                     Some(VerifyProblem::Unavailable(format!("it has caught up only to offset {high_watermark}")))
                 }
                 (None, Some((_, replica))) => {
-                    if step.next_offset == 0 {
+                    if step.next_offset == 0 && step.key_scan.is_none() {
                         scrubber.failures.lock().remove(&step.at);
                     }
-                    verified.advance(&replica, step, deadline, &mut pace).err().map(Into::into)
+                    let outcome = match &step.key_scan {
+                        Some(scan) => verified.scan_keys(&replica, step, scan, deadline, &mut pace),
+                        None => verified.advance(&replica, step, deadline, &mut pace),
+                    };
+                    outcome.err().map(Into::into)
                 }
             };
             results.push(verified);
+            if step.key_scan.is_some() {
+                // One scan can fill a response, often with fewer bytes than the pacer reads between two pauses.
+                pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause));
+                break;
+            }
             if Instant::now() >= deadline {
                 break;
             }
@@ -196,6 +247,47 @@ fn verify_piece(
 }
 
 impl Verified {
+    /// Hashes the next records that a `read_committed` consumer would get.
+    fn scan_keys(
+        &mut self,
+        replica: &Partition,
+        step: &VerifyStep,
+        scan: &KeyScan,
+        deadline: Instant,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<(), ScrubError> {
+        loop {
+            let (data, aborted) = replica.read_stable(self.next_offset..step.stable_offset, step.compared.end)?;
+            self.extent = replica.extent().ok_or(ScrubError::Offline)?;
+            let mut filter = AbortedFilter::new(aborted);
+            for batch in data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)) {
+                let batch = batch.map_err(|error| ScrubError::Retry(error.to_string()))?;
+                let size = batch.bytes().len() as u64;
+                self.read_bytes += size;
+                pace(size).then_some(()).ok_or(ScrubError::Stopped)?;
+                if !filter.skips(batch.header()) && !batch.is_control() {
+                    // The checksum is valid, so a malformed record was sent that way. Compaction stops at it too.
+                    for record in batch.records().map_while(Result::ok).filter(|it| it.offset >= step.next_offset) {
+                        if self.hashed_records.len() == MAX_HASHED_RECORDS {
+                            self.next_offset = record.offset;
+                            return Ok(());
+                        }
+                        self.hashed_records.extend(scan.select(&record));
+                    }
+                }
+                self.next_offset = batch.header().next_offset();
+                if Instant::now() >= deadline {
+                    return Ok(());
+                }
+            }
+            if data.is_empty() {
+                self.next_offset = data.next_offset;
+                self.is_complete = true;
+                return Ok(());
+            }
+        }
+    }
+
     fn advance(
         &mut self,
         replica: &Arc<Partition>,
@@ -216,8 +308,10 @@ impl Verified {
             // Work on a copy of the result, which is discarded if the segment turns out to be corrupt.
             let mut next = self.clone();
             let mut expected = self.next_offset.max(self.extent.log_start_offset);
+            let mut aborted = AbortedWindow::default();
             let segment = replica.scrub_segment(self.next_offset, &mut |header| {
                 next.add(header, &mut expected, step);
+                next.add_outcome(header, replica, &mut aborted, step);
                 if pace(header.size_in_bytes() as u64) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             })?;
             // Verify the segment's copy in tiered storage now, while the local segment is available to repair it.
@@ -233,6 +327,10 @@ impl Verified {
             // Read the log's bounds again. Retention may have deleted segments before they were verified, and the
             // result must show the range that still exists.
             let extent = replica.extent().ok_or(ScrubError::Offline)?;
+            // Compaction may have replaced the index while the scrub was reading the old segment.
+            if aborted.end.is_some() && extent.swaps != self.extent.swaps {
+                next.rewritten_offset = segment.offsets.end;
+            }
             next.extent = LogExtent { is_compacted: extent.is_compacted || next.extent.is_compacted, ..extent };
             *self = next;
             if segment.is_active || self.next_offset > step.compared.end {
@@ -260,12 +358,33 @@ impl Verified {
             self.rewritten_offset = header.base_offset;
         }
         *expected = header.next_offset();
-        if step.compared.contains(&header.last_offset()) {
-            let part = header.last_offset().saturating_sub(step.compared.start) / step.offsets_per_digest.max(1);
-            let part = part.min(MAX_DIGESTS - 1) as usize;
-            self.digests.resize(self.digests.len().max(part + 1), 0);
-            let identity = i128::from(header.base_offset) << 32 | i128::from(header.crc);
-            self.digests[part] = self.digests[part].wrapping_add(crc32c(&identity.to_be_bytes()).into());
+        if header.last_offset() >= self.extent.log_start_offset && header.base_offset < step.common_start {
+            self.max_timestamp_below_start = self.max_timestamp_below_start.max(header.max_timestamp);
+        }
+        step.add_to_digests(&mut self.digests, header);
+    }
+
+    fn add_outcome(
+        &mut self,
+        header: &BatchHeader,
+        replica: &Partition,
+        window: &mut AbortedWindow,
+        step: &VerifyStep,
+    ) {
+        let offsets = self.next_offset.max(step.compared.start)..step.stable_offset;
+        if !header.is_transactional() || !offsets.contains(&header.last_offset()) {
+            return;
+        }
+        if window.end < Some(header.next_offset()) {
+            let end = header.next_offset().saturating_add(ABORTED_WINDOW);
+            window.end = Some(end);
+            match replica.aborted_transactions(header.base_offset..end) {
+                Ok(aborted) => window.filter = AbortedFilter::new(aborted),
+                Err(error) => self.aborted_index_error = Some(error.to_string()),
+            }
+        }
+        if window.filter.skips(header) {
+            step.add_to_digests(&mut self.aborted_digests, header);
         }
     }
 }

@@ -23,6 +23,8 @@ pub struct LogExtent {
     pub is_compacted: bool,
     pub is_tiered: bool,
     pub size_bytes: u64,
+    /// Changes whenever segments are replaced.
+    pub swaps: u64,
 }
 
 pub(crate) struct ScrubbedSegment {
@@ -67,6 +69,7 @@ impl Partition {
             is_compacted: log.config().compact || log.compacted_upto() > 0,
             is_tiered: log.config().is_tiered,
             size_bytes: log.size_in_bytes(),
+            swaps: state.swaps,
         })
     }
 

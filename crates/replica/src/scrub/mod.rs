@@ -2,6 +2,8 @@
 //! passes, and `manager::verifying` runs the passes that an operator requests. Both use
 //! `partition::scrubbing`.
 
+pub(crate) mod aborted;
+pub(crate) mod keys;
 pub(crate) mod pacer;
 pub(crate) mod schedule;
 

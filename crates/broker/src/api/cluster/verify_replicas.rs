@@ -2,9 +2,10 @@
 //! and returns the offset at which the next request continues.
 
 use raftsman_protocol::messages::verify_replicas::{
-    VerifiableReplica, VerifiedReplica, VerifyReplicasRequest, VerifyReplicasResponse,
+    ConsumerView, HashedRecord, OpenTransaction, VerifiableReplica, VerifiedReplica, VerifyReplicasRequest,
+    VerifyReplicasResponse,
 };
-use raftsman_replica::{Verified, VerifyProblem, VerifyStep};
+use raftsman_replica::{KeyScan, Verified, VerifyProblem, VerifyStep};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
 use crate::api::authorize::rejectable;
@@ -39,6 +40,12 @@ fn step(replica: &VerifiableReplica) -> VerifyStep {
         next_offset: replica.next_offset,
         compared: replica.compare_from..replica.end_offset,
         offsets_per_digest: replica.offsets_per_digest,
+        common_start: replica.common_start,
+        stable_offset: replica.stable_offset,
+        key_scan: replica
+            .key_scan
+            .as_ref()
+            .map(|it| KeyScan { seed: it.seed, key_hashes: it.first_hash..=it.last_hash }),
     }
 }
 
@@ -66,5 +73,31 @@ fn describe(verified: Verified) -> VerifiedReplica {
         rebuilt_files: verified.rebuilt_files as i32,
         rewritten_offset: verified.rewritten_offset,
         digests: verified.digests,
+        view: verified.view.map(describe_view),
+        max_timestamp_below_start: verified.max_timestamp_below_start,
+        aborted_digests: verified.aborted_digests,
+        aborted_index_error: verified.aborted_index_error.map(Into::into),
+        hashed_records: verified.hashed_records.into_iter().map(describe_record).collect(),
+    }
+}
+
+fn describe_view(view: raftsman_replica::ConsumerView) -> ConsumerView {
+    let open = view.open_transactions.into_iter();
+    ConsumerView {
+        start_offset: view.start_offset,
+        last_stable_offset: view.last_stable_offset,
+        log_end_offset: view.log_end_offset,
+        retention_cutoff_ms: view.retention_cutoff_ms,
+        open_transactions: open.map(|(id, first_offset)| OpenTransaction { producer_id: id.0, first_offset }).collect(),
+    }
+}
+
+fn describe_record(record: raftsman_replica::HashedRecord) -> HashedRecord {
+    HashedRecord {
+        key_hash: record.key_hash,
+        offset: record.offset,
+        timestamp: record.timestamp,
+        value_hash: record.value_hash.unwrap_or(0),
+        is_tombstone: record.value_hash.is_none(),
     }
 }
