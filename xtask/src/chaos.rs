@@ -39,7 +39,7 @@ pub struct Arguments {
     /// With --operator: the operations, separated by commas; by default all
     #[arg(long, requires = "operator")]
     operation: Option<String>,
-    /// With --operator: start further runs for this long
+    /// With --operator: start further runs for this long. From 10 minutes on, every supported pair of features must meet
     #[arg(long, requires = "operator")]
     minutes: Option<u64>,
 }

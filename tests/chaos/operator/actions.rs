@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use raftsman_client::{ConfigChange, ConfigResource, NewTopic, ResourceKind};
+use raftsman_client::{ConfigChange, ConfigResource, NewTopic, OffsetAt, ResourceKind};
+use raftsman_log::sim::Feature;
 use raftsman_types::TopicId;
 
+use super::coverage::Coverage;
 use super::machines::{Machines, log_directory};
 use super::model::{Cleanup, Model, Outcome, Policy};
 use super::offsets::CommittedOffsets;
 use super::plan::{TOPICS, assignments};
 use super::requests::{Requests, all, describe, partitions};
-use super::steps::{Action, Topic};
+use super::steps::{Action, Shape, Topic};
 use super::writing::{DAY_MS, OpenTransaction, SEGMENT_BYTES, Write};
 
 pub struct Operator {
@@ -29,6 +31,7 @@ pub struct Operator {
     pub transactions: BTreeMap<usize, OpenTransaction>,
     /// The log ends of the topic that was last restored as a copy.
     pub backed_up: Option<(Topic, Vec<i64>)>,
+    pub coverage: Coverage,
     last_id: u64,
 }
 
@@ -43,6 +46,7 @@ impl Operator {
             deleted: Vec::new(),
             transactions: BTreeMap::new(),
             backed_up: None,
+            coverage: Coverage::default(),
             last_id: 0,
         }
     }
@@ -56,7 +60,15 @@ impl Operator {
         let what = &format!("{action:?}");
         match *action {
             Action::Create { topic, ref replicas } => self.create(topic, replicas),
-            Action::Write { topic, first_key, age_days, producer } => self.write(topic, first_key, age_days, producer),
+            Action::Write { topic, first_key, shape, age_days, producer } => {
+                self.write(topic, first_key, shape, age_days, producer);
+            }
+            Action::Roll(topic) => self.roll(topic),
+            Action::Age { topic, producer, is_replica_away } => self.age(topic, producer, is_replica_away),
+            Action::ElectPreferred(topic) => {
+                self.settle();
+                partitions(topic, &self.topics[topic]).for_each(|(at, _)| self.requests.elect_preferred(&at));
+            }
             Action::EndTransaction { producer, outcome } => self.end_transaction(producer, outcome),
             Action::Configure(topic, policy) => {
                 self.alter(ResourceKind::Topic, topic.into(), settings(policy));
@@ -67,17 +79,13 @@ impl Operator {
             Action::KeepTombstones(keeps) => TOPICS.into_iter().for_each(|topic| self.keep_tombstones(topic, keeps)),
             // The policy does not allow the request.
             Action::DeleteRecords { topic, .. } if self.topics[topic][0].policy.cleanup == Cleanup::Compact => {}
-            Action::DeleteRecords { topic, percent } => {
-                let start = |model: &Model| model.end() * percent / 100;
-                let offsets = BTreeMap::from_iter(partitions(topic, self.topics[topic].iter().map(start)));
-                self.requests.retry(what, async |client| all(client.delete_records(&offsets).await));
-                self.models(topic).iter_mut().for_each(|model| model.delete_before(start(model)));
-            }
+            Action::DeleteRecords { topic, percent } => self.delete_records(topic, percent),
             Action::Delete(topic) => {
                 let id = self.requests.retry(what, async |client| describe(client, topic).await).id;
                 self.requests.tools.delete_topic(topic);
                 self.deleted.extend(self.topics.remove(topic).map(|models| (id, models)));
                 self.offsets.allow_older(topic);
+                self.coverage.end_topic(topic);
             }
             Action::Undelete { topic, later_deletions } => {
                 let (id, models) = self.deleted.remove(self.deleted.len() - 1 - later_deletions);
@@ -89,10 +97,7 @@ impl Operator {
                 });
                 self.topics.insert(topic, models);
             }
-            Action::Reassign { topic, ref replicas } => self.requests.retry(what, async |client| {
-                let targets = Vec::from_iter(partitions(topic, assignments(topic, replicas).into_iter().map(Some)));
-                all(client.alter_reassignments(&targets).await?)
-            }),
+            Action::Reassign { topic, ref replicas } => self.reassign(topic, replicas),
             Action::MoveDisk { topic, disk } => self.requests.retry(what, async |client| {
                 client.topic(topic).await?;
                 for (at, state) in partitions(topic, describe(client, topic).await?.partitions) {
@@ -122,10 +127,33 @@ impl Operator {
         self.requests.tools.create(&NewTopic { name: topic.into(), assignments, configs, ..Default::default() });
     }
 
-    fn write(&mut self, topic: Topic, first_key: u64, age_days: i64, producer: Option<usize>) {
+    fn delete_records(&mut self, topic: Topic, percent: i64) {
+        let start = |model: &Model| model.end() * percent / 100;
+        let offsets = BTreeMap::from_iter(partitions(topic, self.topics[topic].iter().map(start)));
+        for (at, offset) in &offsets {
+            let deletes = self.requests.offset(at, OffsetAt::Earliest) < *offset;
+            self.coverage.note(at, deletes.then_some(Feature::DeleteRecords));
+        }
+        self.requests.retry("DeleteRecords", async |client| all(client.delete_records(&offsets).await));
+        self.models(topic).iter_mut().for_each(|model| model.delete_before(start(model)));
+    }
+
+    fn reassign(&mut self, topic: Topic, replicas: &[i32]) {
+        let targets = Vec::from_iter(partitions(topic, assignments(topic, replicas).into_iter().map(Some)));
+        let before = self.requests.retry("the replicas", async |client| describe(client, topic).await);
+        for ((at, target), state) in targets.iter().zip(before.partitions) {
+            let adds_replica = target.iter().flatten().any(|node| !state.replicas.contains(node));
+            self.coverage.note(at, adds_replica.then_some(Feature::Reassignment));
+        }
+        self.requests.retry("a reassignment", async |client| all(client.alter_reassignments(&targets).await?));
+    }
+
+    pub fn write(&mut self, topic: Topic, first_key: u64, shape: Shape, age_days: i64, producer: Option<usize>) {
         for (at, index) in partitions(topic, 0..self.topics[topic].len()) {
             let id = self.next_id();
-            let write = Write::new(id, at, first_key, age_days, producer.is_none());
+            self.coverage.note(&at, producer.map(|_| Feature::Transactions));
+            self.coverage.note(&at, (shape != Shape::Values).then_some(Feature::Tombstones));
+            let write = Write::new(id, at, first_key, age_days, shape);
             let (records, transaction) = match producer {
                 None => (write.send(&self.requests), None),
                 Some(producer) => {
@@ -146,7 +174,7 @@ impl Operator {
         self.alter(ResourceKind::Topic, topic.into(), [("delete.retention.ms".into(), ms.to_string())].into());
     }
 
-    fn end_transaction(&mut self, producer: usize, outcome: Outcome) {
+    pub fn end_transaction(&mut self, producer: usize, outcome: Outcome) {
         let Some(transaction) = self.transactions.remove(&producer) else { return };
         for model in self.topics.values_mut().chain(self.deleted.iter_mut().map(|(_, models)| models)).flatten() {
             model.end_transaction(transaction.id, outcome);

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use raftsman_client::OffsetAt;
+use raftsman_log::sim::Feature;
+use raftsman_testkit::{RunningCommand, WAIT_TIMEOUT};
 use raftsman_types::TopicPartition;
 
 use super::actions::Operator;
@@ -52,34 +54,63 @@ impl Operator {
             check_leader(requests, &at, model, end);
             model.observe_stable();
             // Only leaders read from the bucket.
-            if !model.policy.is_tiered() {
-                let start = requests.offset(&at, OffsetAt::Earliest);
-                let described = requests.retry("the replicas", async |client| describe(client, &at.topic).await);
-                let replicas =
-                    Vec::from_iter(described.partitions[at.partition as usize].replicas.iter().map(|node| {
-                        let read = || requests.read_replica(&at, *node, start, end);
-                        check_uncommitted(&format!("{at} on broker {node}"), model, read)
-                    }));
-                model.observe_replicas(&replicas);
+            if model.policy.is_tiered() {
+                self.coverage.note(&at, requests.has_tiered_records(&at).then_some(Feature::Tiering));
+                continue;
+            }
+            let start = requests.offset(&at, OffsetAt::Earliest);
+            let described = requests.retry("the replicas", async |client| describe(client, &at.topic).await);
+            let replicas = Vec::from_iter(described.partitions[at.partition as usize].replicas.iter().map(|node| {
+                let read = |isolation, end| requests.read_replica(&at, *node, isolation, start..end);
+                check_reads(&format!("{at} on broker {node}"), model, end, read)
+            }));
+            model.observe_replicas(&replicas);
+            for (read, first) in replicas.iter().filter_map(|read| Some((read, *read.keys().next()?))) {
+                self.coverage.note(&at, model.lacks_any(read, first).then_some(Feature::Compaction));
+                self.coverage.note(&at, model.lacks_last_tombstone(read, first).then_some(Feature::ExpiredTombstones));
             }
         }
         self.offsets.check(requests);
+    }
+
+    /// Runs `raftsman verify`. The replicas of a partition may differ only if a longer retention came too late for some.
+    pub fn verify(&self) {
+        let arguments = ["verify", "--bootstrap-server", &self.requests.access.servers];
+        let mut verify = RunningCommand::start(&arguments, |_| ());
+        if verify.wait(2 * WAIT_TIMEOUT).success() {
+            return;
+        }
+        let output = verify.output();
+        println!("{output}");
+        let mut allowed = ["Progress", "Repaired", "Rebuilt", "Checked", "Remedy", "NOT OK"].map(String::from).to_vec();
+        for (at, model) in self.topics.iter().flat_map(|(topic, models)| partitions(topic, models)) {
+            if model.has_reprieved(self.requests.replica_starts(&at)) {
+                allowed.extend(["the log start", "other live keys"].map(|what| format!("Different: {at} has {what}")));
+            }
+        }
+        let is_allowed = |line: &str| allowed.iter().any(|prefix| line.starts_with(prefix));
+        assert!(output.contains("Different") && output.lines().all(is_allowed), "raftsman verify fails: {output}");
     }
 }
 
 /// Checks what consumers of both isolation levels read from a log with the high watermark `end`.
 pub fn check_leader(requests: &Requests, at: &TopicPartition, model: &Model, end: i64) {
     assert!(end >= model.end(), "{at} ends at offset {end}, but offset {} was acknowledged", model.end() - 1);
-    check_uncommitted(&at.to_string(), model, || requests.read(at, Isolation::Uncommitted, end));
-    let committed = requests.read(at, Isolation::Committed, model.stable_end());
-    model.check(&committed, Isolation::Committed).unwrap_or_else(|why| panic!("{at}, read_committed: {why}"));
+    check_reads(&at.to_string(), model, end, |isolation, end| requests.read(at, isolation, end));
 }
 
-fn check_uncommitted(what: &str, model: &Model, read: impl Fn() -> Records) -> Records {
-    let records = read();
-    // A read that takes longer than `delete.retention.ms` may see a value and miss its tombstone.
-    let check_tombstones = |()| model.check_tombstones(&records).or_else(|_| model.check_tombstones(&read()));
-    let checked = model.check(&records, Isolation::Uncommitted).and_then(check_tombstones);
-    checked.unwrap_or_else(|why| panic!("{what}: {why}"));
+/// Checks the records and the live keys at both isolation levels. Returns the `read_uncommitted` records.
+fn check_reads(what: &str, model: &Model, end: i64, read: impl Fn(Isolation, i64) -> Records) -> Records {
+    let check = |isolation, end| {
+        let records = read(isolation, end);
+        // A read that takes longer than `delete.retention.ms` may see a value and miss its tombstone.
+        let read_again = |_| model.check_live_keys(&read(isolation, end), end);
+        let checked = model.check(&records, isolation);
+        let checked = checked.and_then(|()| model.check_live_keys(&records, end).or_else(read_again));
+        checked.unwrap_or_else(|why| panic!("{what}, {isolation:?}: {why}"));
+        records
+    };
+    let records = check(Isolation::Uncommitted, end);
+    check(Isolation::Committed, model.stable_end());
     records
 }

@@ -7,7 +7,7 @@ use raftsman_types::TopicPartition;
 use super::actions::Operator;
 use super::checks::check_leader;
 use super::requests::{Requests, list_offset, partitions};
-use super::steps::Topic;
+use super::steps::{Shape, Topic};
 use super::writing::Write;
 
 const LINK: &str = "model";
@@ -41,7 +41,7 @@ impl Operator {
 
     pub fn link_back(&mut self, topic: Topic, recopies: bool) {
         for (at, index) in partitions(topic, 0..self.topics[topic].len()) {
-            let records = Write::new(self.next_id(), at, 0, 30, true).send(self.standby());
+            let records = Write::new(self.next_id(), at, 0, 30, Shape::Overwrites).send(self.standby());
             let model = &mut self.models(topic)[index];
             *model = model.linked();
             model.append(records, 30, None);

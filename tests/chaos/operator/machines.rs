@@ -4,7 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftsman_log::sim::Feature;
 use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, try_wait_until, wait_until};
+use raftsman_types::TopicPartition;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -54,6 +56,8 @@ pub struct Machines {
     small_disks: Vec<[SmallDisk; 2]>,
     /// Contains the disks, the metadata directories and the bucket.
     pub directory: TempDir,
+    /// The replicas that faults have affected since the last step.
+    pub effects: Vec<(TopicPartition, Feature)>,
 }
 
 pub fn log_directory(directory: &Path, node: i32, disk: usize) -> PathBuf {
@@ -88,7 +92,8 @@ impl Machines {
             );
             ProcessCluster::start(&ClusterOptions { ends_with_thread: true, ..ClusterOptions::new(1, &local) })
         });
-        let mut machines = Machines { cluster: ProcessCluster::prepare(&options), standby, small_disks, directory };
+        let cluster = ProcessCluster::prepare(&options);
+        let mut machines = Machines { cluster, standby, small_disks, directory, effects: Vec::new() };
         for id in NODES {
             machines.list_disks(id, &DISKS);
             let (node, directory) = (machines.cluster.node(id), machines.directory.path());
@@ -110,9 +115,11 @@ impl Machines {
             | Fault::Snapshot { .. }
             | Fault::RestoreSnapshot { .. }
             | Fault::LostTail { .. }
+            | Fault::LostHead { .. }
+            | Fault::ReplaceDisk { .. }
             | Fault::AllDisksLost => {}
             Fault::EmptyStart { node, directories, stop } => self.start_empty(node, directories, stop),
-            Fault::Down { node, stop } => self.stop(&[node], stop),
+            Fault::Down { node, stop } | Fault::Away { node, stop, .. } => self.stop(&[node], stop),
             Fault::MissingDisk { node, disk, absence, stop } => {
                 self.stop(&[node], stop);
                 let path = log_directory(self.directory.path(), node, disk);
@@ -134,9 +141,11 @@ impl Machines {
         match fault {
             Fault::AllDisksLost | Fault::Snapshot { .. } => {}
             Fault::Restart { after_ms, .. } => std::thread::sleep(Duration::from_millis(*after_ms)),
-            Fault::RestoreSnapshot { .. } | Fault::LostTail { .. } => {
-                wait_until("the actions", WAIT_TIMEOUT, are_actions_done)
-            }
+            Fault::RestoreSnapshot { .. }
+            | Fault::LostTail { .. }
+            | Fault::LostHead { .. }
+            | Fault::ReplaceDisk { .. }
+            | Fault::Away { .. } => wait_until("the actions", WAIT_TIMEOUT, are_actions_done),
             _ => {
                 std::thread::sleep(FAULT_DURATION);
                 let _ = try_wait_until("the actions", FAULT_EXTENSION, are_actions_done);
@@ -163,6 +172,15 @@ impl Machines {
                 self.stop(nodes, stop);
                 self.cut_tails(nodes[0], tail, percent);
             }
+            Fault::LostHead { node, topic, percent, stop } => {
+                self.stop(&[node], stop);
+                self.remove_oldest_segments(node, topic, percent);
+            }
+            Fault::ReplaceDisk { node, directories, stop } => {
+                self.stop(&[node], stop);
+                self.empty_directories(node, directories);
+            }
+            Fault::Away { leader, topic, replaces_disks, .. } => self.restart_leader(leader, topic, replaces_disks),
             Fault::EmptyStart { node, directories, stop } => self.return_directories(node, directories, stop),
             Fault::FullDisk { node, disk } => self.small_disks[node as usize - 1][disk].free_space(),
             Fault::ClockJump { ref nodes, .. } => self.shift_clocks(nodes, 0),

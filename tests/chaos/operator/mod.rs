@@ -3,11 +3,13 @@
 //! brokers' defaults are destructive, so a replica that acts on the wrong settings loses data.
 //!
 //! Reading order: [`model`] (what must be readable), [`plan`] (the [`steps`] of a seed), [`actions`],
-//! [`machines`] and [`stale_data`] (how steps are carried out), [`checks`]. [`migration`] has its own
-//! model, for the workflows around a cluster link.
+//! [`aging`], [`machines`] and [`stale_data`] (how steps are carried out), [`checks`], [`coverage`].
+//! [`migration`] has its own model, for the workflows around a cluster link.
 
 mod actions;
+mod aging;
 mod checks;
+mod coverage;
 mod links;
 mod machines;
 mod migration;
@@ -24,6 +26,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use raftsman_log::sim::{Feature, PairCoverage};
 use raftsman_testkit::{Need, require, target};
 
 use super::campaign::{chosen, number, words_of};
@@ -31,19 +34,36 @@ use actions::Operator;
 use machines::Machines;
 use migration::Episode;
 use model::Model;
-use plan::{OPERATIONS, Operation, plan};
+use plan::{OPERATIONS, Operation, TOPICS, plan};
 use steps::{Fault, Step};
 
 /// How long retention, compaction and uploads work on the result of a step before it is checked.
 /// The checks hold at any time; the pause only lets them find more.
 const BACKGROUND_WORK: Duration = Duration::from_millis(300);
+/// A campaign of all operations that is at least this long must combine every supported pair of features.
+const MIN_COVERING_CAMPAIGN: Duration = Duration::from_mins(10);
+/// A slow machine completes few runs, so it gets further runs of [`Operation::Mix`] while pairs are missing.
+const MAX_EXTRA_RUNS: u64 = 5;
+/// Log messages that report lost records. No fault here loses a record.
+const LOSS_ALARMS: [&str; 2] = ["dropped committed records", "neither object storage nor the disk has"];
+
+/// When `raftsman verify` runs. It starts repairs, so it may hide a fault from the following steps.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verification {
+    AtEnd,
+    EveryThirdStep,
+}
 
 fn run(seed: u64, operations: &[Operation]) {
+    run_and_count(seed, operations, Verification::AtEnd);
+}
+
+fn run_and_count(seed: u64, operations: &[Operation], verification: Verification) -> PairCoverage {
     println!("{}", command(seed, operations));
     if operations.contains(&Operation::LinkWorkflows) {
         migration::run(seed, &migration::EPISODES);
         if operations.len() == 1 {
-            return;
+            return PairCoverage::default();
         }
     }
     let mut machines = Machines::start(if seed.is_multiple_of(2) { "delete" } else { "compact,delete" }, operations);
@@ -53,7 +73,11 @@ fn run(seed: u64, operations: &[Operation]) {
             let fault = step.fault.as_ref().map(|fault| format!(" with {fault:?}")).unwrap_or_default();
             println!("{:6.1} s, step {index}: {:?}{fault}", began.elapsed().as_secs_f64(), step.actions);
             take_step(step, &mut operator, &mut machines);
+            if verification == Verification::EveryThirdStep && index as u64 % 3 == seed % 3 {
+                operator.verify();
+            }
         }
+        operator.verify();
     }));
     if let Err(panic) = result {
         let directory = target().join(format!("chaos/operator-{seed}-{}", std::process::id()));
@@ -68,6 +92,8 @@ fn run(seed: u64, operations: &[Operation]) {
         drop(machines);
         resume_unwind(panic);
     }
+    TOPICS.into_iter().for_each(|topic| operator.coverage.end_topic(topic));
+    operator.coverage.pairs
 }
 
 fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
@@ -77,6 +103,7 @@ fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
         step.fault.iter().for_each(|fault| machines.end(fault, || acting.is_finished()));
         acting.join().unwrap_or_else(|panic| resume_unwind(panic));
     });
+    machines.effects.drain(..).for_each(|(at, feature)| operator.coverage.note(&at, [feature]));
     match step.fault {
         Some(Fault::AllDisksLost) => operator.restore_cluster(machines),
         Some(Fault::RestoreSnapshot { .. } | Fault::EmptyStart { .. }) => {
@@ -90,6 +117,9 @@ fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
     // No fault here loses metadata, so none may need an operator's confirmation.
     for node in &machines.cluster.nodes {
         assert_eq!(node.lines_with(&["deletion is suspended", "resume-deletion"]), [""; 0], "node {}", node.id);
+        let output = node.output();
+        let alarm = output.lines().find(|line| LOSS_ALARMS.iter().any(|alarm| line.contains(alarm)));
+        assert_eq!(alarm, None, "node {} reports lost records", node.id);
     }
 }
 
@@ -106,6 +136,7 @@ fn command(seed: u64, operations: &[Operation]) -> String {
 #[ignore = "run by cargo xtask chaos --operator"]
 fn campaign() {
     let mut operations = chosen("RAFTSMAN_CHAOS_OPERATION", OPERATIONS);
+    let has_all_operations = operations.len() == OPERATIONS.len();
     for (operation, need) in [(Operation::FullDisk, Need::Root), (Operation::ClockJump, Need::Faketime)] {
         if operations.contains(&operation)
             && let Err(why) = need.provide()
@@ -117,15 +148,50 @@ fn campaign() {
     let (first_seed, least_runs) = (number("RAFTSMAN_CHAOS_SEED", 1), number("RAFTSMAN_CHAOS_RUNS", 1));
     let (began, duration) = (Instant::now(), Duration::from_mins(number("RAFTSMAN_CHAOS_MINUTES", 0)));
     let (mut runs, mut failures) = (0, Vec::new());
-    while runs < least_runs || began.elapsed() < duration {
+    let must_cover = has_all_operations && duration >= MIN_COVERING_CAMPAIGN;
+    let mut coverage = PairCoverage::default();
+    let mut extra_runs = 0..MAX_EXTRA_RUNS;
+    loop {
+        if runs >= least_runs && began.elapsed() >= duration {
+            if !must_cover || coverage.missing(&Feature::ALL).is_empty() || extra_runs.next().is_none() {
+                break;
+            }
+            operations = vec![Operation::Mix];
+        }
         let seed = first_seed + runs;
-        if let Err(panic) = catch_unwind(|| run(seed, &operations)) {
-            failures.push(format!("{}: {}", command(seed, &operations), words_of(&*panic)));
+        match catch_unwind(|| run_and_count(seed, &operations, Verification::EveryThirdStep)) {
+            Ok(pairs) => coverage.merge(&pairs),
+            Err(panic) => failures.push(format!("{}: {}", command(seed, &operations), words_of(&*panic))),
         }
         runs += 1;
     }
-    println!("{runs} runs in {:.0?}", began.elapsed());
+    let missing = coverage.missing(&Feature::ALL);
+    println!("{runs} runs in {:.0?}\n{coverage}\nSupported pairs that never met: {missing:?}", began.elapsed());
     assert!(failures.is_empty(), "{} of {runs} runs failed:\n{}", failures.len(), failures.join("\n"));
+    assert!(!must_cover || missing.is_empty(), "these features never met in one partition: {missing:?}");
+}
+
+#[test]
+#[ignore = "long: waits for tombstones and markers to expire"]
+fn keys_that_are_deleted_after_an_abort_stay_deleted() {
+    run(1, &[Operation::Changelog]);
+}
+
+#[test]
+#[ignore = "long: waits for tombstones and markers to expire"]
+fn a_follower_that_returns_to_a_leader_with_new_disks_keeps_its_tombstones() {
+    run(2, &[Operation::Maintenance]);
+}
+
+#[test]
+fn a_node_that_lost_its_oldest_segments_leads_without_losing_records() {
+    run(2, &[Operation::LostHead]);
+}
+
+#[test]
+#[ignore = "long: has dozens of steps"]
+fn independently_drawn_features_lose_no_record() {
+    run(1, &[Operation::Mix, Operation::ReplaceDisk]);
 }
 
 #[test]

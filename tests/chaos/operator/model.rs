@@ -217,6 +217,25 @@ impl Model {
         }
     }
 
+    /// Whether a read lacks a record from this offset on.
+    pub fn lacks_any(&self, read: &Records, from: i64) -> bool {
+        self.entries.range(from..).any(|(offset, _)| !read.contains_key(offset))
+    }
+
+    /// Whether a read lacks a tombstone from this offset on that is the last committed record of its key.
+    pub fn lacks_last_tombstone(&self, read: &Records, from: i64) -> bool {
+        let committed = self.entries.range(from..).filter(|(_, entry)| entry.outcome == Outcome::Committed);
+        let newest = BTreeMap::from_iter(committed.map(|(offset, entry)| (&entry.content.key, (offset, entry))));
+        newest.values().any(|(offset, entry)| entry.content.value.is_none() && !read.contains_key(offset))
+    }
+
+    /// Whether an earlier policy allowed the deletion of a record at these offsets, and the current one does not.
+    pub fn has_reprieved(&self, offsets: std::ops::Range<i64>) -> bool {
+        let retention_days = self.policy.retention_days.filter(|_| self.policy.cleanup != Cleanup::Compact);
+        let is_retained = |entry: &Entry| retention_days.is_none_or(|days| entry.age_days < days);
+        self.entries.range(offsets).any(|(_, entry)| entry.may_be_expired && is_retained(entry))
+    }
+
     /// Checks a read of the whole log.
     pub fn check(&self, read: &Records, isolation: Isolation) -> Result<(), String> {
         for (offset, content) in read {
@@ -235,9 +254,9 @@ impl Model {
         }
     }
 
-    /// Checks that no tombstone was removed while an earlier value of its key is readable.
-    pub fn check_tombstones(&self, read: &Records) -> Result<(), String> {
-        let committed = self.entries.iter().filter(|(_, entry)| entry.outcome == Outcome::Committed);
+    /// Checks that a consumer which reads up to `end` is left with no deleted or overwritten value.
+    pub fn check_live_keys(&self, read: &Records, end: i64) -> Result<(), String> {
+        let committed = self.entries.range(..end).filter(|(_, entry)| entry.outcome == Outcome::Committed);
         let newest = BTreeMap::from_iter(committed.clone().map(|(offset, entry)| (&entry.content.key, offset)));
         for (offset, entry) in
             committed.filter(|(offset, entry)| read.contains_key(offset) && entry.content.value.is_some())
@@ -303,7 +322,7 @@ mod tests {
     }
 
     fn allows(model: &Model, offsets: &[i64]) -> bool {
-        model.check(&records(offsets), Isolation::Committed).and(model.check_tombstones(&records(offsets))).is_ok()
+        model.check(&records(offsets), Isolation::Committed).and(model.check_live_keys(&records(offsets), 4)).is_ok()
     }
 
     #[test]

@@ -1,14 +1,19 @@
 //! Requests that are retried until they succeed, so that the model knows the outcome of each.
 
+use std::collections::BTreeSet;
 use std::error::Error;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use raftsman_client::{ByPartition, Client, ClientOptions, Connection, Lane, OffsetAt, ReadRequest, TopicMetadata};
+use raftsman_client::{
+    ByPartition, Client, ClientOptions, Connection, ElectionType, Lane, OffsetAt, PartitionMetadata, ReadRequest,
+    TopicMetadata,
+};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_records::split_batches;
+use raftsman_records::{ControlRecordType, RecordBatch, split_batches};
 use raftsman_testkit::{Access, Tools, WAIT_TIMEOUT, timed_out};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::{Builder, Runtime};
@@ -51,6 +56,13 @@ pub async fn describe(client: &Client, topic: &str) -> Attempt<TopicMetadata> {
     Ok(described.filter(|topic| !topic.partitions.is_empty()).ok_or("the topic does not exist")?)
 }
 
+/// Also makes the brokers known to the client.
+async fn partition_state(client: &Client, at: &TopicPartition) -> Attempt<PartitionMetadata> {
+    let metadata = client.topic(&at.topic).await?;
+    let state = metadata.topics.get(&at.topic).and_then(|topic| topic.partitions.get(at.partition as usize));
+    Ok(state.ok_or("the partition does not exist")?.clone())
+}
+
 pub async fn list_offset(client: &Client, partition: &TopicPartition, at: OffsetAt) -> Attempt<i64> {
     Ok(only(client.list_offsets([partition.clone()], at).await)?.ok_or("there is no such offset")?.offset)
 }
@@ -86,6 +98,32 @@ impl Requests {
         self.retry(&format!("the offsets of {partition}"), async |client| list_offset(client, partition, at).await)
     }
 
+    /// The offsets from the lowest to the highest log start offset of a partition's replicas.
+    pub fn replica_starts(&self, partition: &TopicPartition) -> Range<i64> {
+        self.retry(&format!("the log start offsets of {partition}"), async |client| {
+            let mut starts = BTreeSet::new();
+            for node in &partition_state(client, partition).await?.replicas {
+                starts.insert(replica_start(&*client.connection(*node, Lane::Fetch).await?, partition).await?);
+            }
+            Ok(starts.first().zip(starts.last()).map(|(first, last)| *first..*last).ok_or("there is no replica")?)
+        })
+    }
+
+    pub fn has_tiered_records(&self, partition: &TopicPartition) -> bool {
+        self.retry(&format!("the tiered offsets of {partition}"), async |client| {
+            let found = only(client.list_offsets([partition.clone()], OffsetAt::LatestTiered).await)?;
+            Ok(found.is_some_and(|found| found.offset >= 0))
+        })
+    }
+
+    pub fn elect_preferred(&self, partition: &TopicPartition) {
+        self.retry(&format!("the preferred leader of {partition}"), async |client| {
+            let result = client.elect_leaders(ElectionType::Preferred, Some(std::slice::from_ref(partition))).await?;
+            let state = partition_state(client, partition).await?;
+            if state.leader == Some(state.replicas[0]) { Ok(()) } else { Err(format!("{state:?}: {result:?}").into()) }
+        });
+    }
+
     /// Reads from the leader all that it offers, which must reach `end`.
     pub fn read(&self, partition: &TopicPartition, isolation: Isolation, end: i64) -> Records {
         self.retry(&format!("a read of {partition} ({isolation:?}) up to offset {end}"), async |client| {
@@ -105,23 +143,46 @@ impl Requests {
         })
     }
 
-    /// Reads what one replica has of these offsets, with `read_uncommitted` (KIP-392).
-    pub fn read_replica(&self, partition: &TopicPartition, node: i32, start: i64, end: i64) -> Records {
-        self.retry(&format!("a read of {partition} on broker {node} up to offset {end}"), async |client| {
-            client.topic(&partition.topic).await?;
-            let connection = client.connection(node, Lane::Fetch).await?;
-            let (mut records, mut from) = (Records::new(), start.max(replica_start(&connection, partition).await?));
+    /// Reads what one replica has of these offsets (KIP-392).
+    pub fn read_replica(&self, at: &TopicPartition, node: i32, isolation: Isolation, offsets: Range<i64>) -> Records {
+        let batches = self.read_batches(at, Some(node), isolation, offsets.clone());
+        let records = batches.iter().filter(|batch| !batch.is_control()).flat_map(RecordBatch::records);
+        let records = records.map(|record| record.expect("records are well-formed"));
+        records.filter(|it| it.offset >= offsets.start).map(|it| (it.offset, content(it.key, it.value))).collect()
+    }
+
+    /// Reads the markers and the visible batches from one replica, or without a `node` from the leader.
+    pub fn read_batches(
+        &self,
+        partition: &TopicPartition,
+        node: Option<i32>,
+        isolation: Isolation,
+        Range { start, end }: Range<i64>,
+    ) -> Vec<RecordBatch> {
+        let what = format!("a read of {partition} ({isolation:?}) on broker {node:?} up to offset {end}");
+        self.retry(&what, async |client| {
+            let leader = partition_state(client, partition).await?.leader;
+            let connection = client.connection(node.or(leader).ok_or("there is no leader")?, Lane::Fetch).await?;
+            let (mut batches, mut from) = (Vec::new(), start.max(replica_start(&connection, partition).await?));
             while from < end {
-                let response = connection.request(&fetch(partition, from), FETCH_VERSION).await?;
+                let isolation_level = (isolation == Isolation::Committed).into();
+                let request = FetchRequest { isolation_level, ..fetch(partition, from) };
+                let response = connection.request(&request, FETCH_VERSION).await?;
                 let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
                 let data = data.ok_or("the answer has no partition")?;
+                let mut upcoming = data.aborted_transactions.unwrap_or_default();
+                let mut aborting = BTreeSet::new();
                 let mut next = from;
                 for batch in data.records.into_iter().flat_map(|bytes| split_batches(bytes.into_contiguous(), false)) {
                     let batch = batch?;
                     next = batch.last_offset() + 1;
-                    for record in batch.records().filter(|_| !batch.is_control()) {
-                        let record = record?;
-                        records.insert(record.offset, content(record.key, record.value));
+                    aborting.extend(upcoming.extract_if(.., |it| it.first_offset < next).map(|it| it.producer_id));
+                    let producer_id = batch.header().producer_id.0;
+                    if batch.control_record()?.is_some_and(|marker| marker.control_type == ControlRecordType::Abort) {
+                        aborting.remove(&producer_id);
+                    }
+                    if batch.is_control() || !aborting.contains(&producer_id) {
+                        batches.push(batch);
                     }
                 }
                 if next <= from {
@@ -129,7 +190,7 @@ impl Requests {
                 }
                 from = next;
             }
-            Ok(records.split_off(&start))
+            Ok(batches)
         })
     }
 }

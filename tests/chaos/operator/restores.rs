@@ -30,6 +30,7 @@ impl Operator {
     pub fn restore_cluster(&mut self, machines: &mut Machines) {
         let cluster_id = self.wait_for_backup();
         self.transactions.clear();
+        TOPICS.into_iter().for_each(|topic| self.coverage.end_topic(topic));
         machines.replace_all_disks();
         self.requests.retry("a restore", async |_| self.restore(&cluster_id, &[]));
         self.topics = TOPICS.map(|topic| (topic, self.check_restored(topic, topic))).into();

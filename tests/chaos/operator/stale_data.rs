@@ -1,16 +1,19 @@
-//! Faults after which a node runs with outdated or truncated files.
+//! Faults after which a node runs with outdated, truncated or missing files.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use raftsman_log::sim::Feature;
 use raftsman_testkit::{Tools, WAIT_TIMEOUT, execute, try_wait_until, wait_until_some};
+use raftsman_types::TopicPartition;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 
 use super::machines::{FAULT_DURATION, Machines, log_directory, metadata_directory};
 use super::plan::{DISKS, NODES, TOPICS};
-use super::steps::{Directories, Outage, Stop, Tail};
+use super::requests::Requests;
+use super::steps::{Directories, Outage, Stop, Tail, Topic};
 
 /// How long a restored node and one other node run without the third, unless they elect leaders sooner.
 const PARTIAL_START: Duration = Duration::from_secs(4);
@@ -66,7 +69,7 @@ impl Machines {
     }
 
     /// Truncates files of a stopped node to a percentage of their content.
-    pub fn cut_tails(&self, node: i32, tail: Tail, percent: usize) {
+    pub fn cut_tails(&mut self, node: i32, tail: Tail, percent: usize) {
         let disks = DISKS.map(|disk| log_directory(self.directory.path(), node, disk));
         let (directories, is_wanted): (Vec<PathBuf>, fn(&str) -> bool) = match tail {
             Tail::Journal => (disks.into(), |name| name.starts_with("raftsman-journal-")),
@@ -78,16 +81,58 @@ impl Machines {
         for directory in directories {
             let mut files = entries(&directory);
             files.retain(|path| path.file_name().is_some_and(|name| is_wanted(&name.to_string_lossy())));
-            // Journal files are preallocated with zeros.
+            // Journal files are preallocated with ones.
             let newest = files.iter().rev().find_map(|path| {
-                Some((path, fs::read(path).expect("the file can be read").iter().rposition(|byte| *byte != 0)?))
+                Some((
+                    path,
+                    fs::read(path).expect("the file can be read").iter().rposition(|byte| !matches!(byte, 0 | 0xff))?,
+                ))
             });
             if let Some((path, content)) = newest {
                 let file = File::options().write(true).open(path).expect("the file can be opened");
                 file.set_len((content * percent / 100) as u64).expect("the file can be truncated");
                 println!("cut {} to {percent}% of {content} bytes", path.display());
+                self.effects.extend(partition_of(&directory).map(|at| (at, Feature::Corruption)));
             }
         }
+    }
+
+    /// Removes all files of the oldest closed segments of a topic from a stopped node.
+    pub fn remove_oldest_segments(&mut self, node: i32, topic: Topic, percent: usize) {
+        for directory in self.directories(node, Directories::Disks).iter().flat_map(|disk| entries(disk)) {
+            let Some(at) = partition_of(&directory).filter(|at| *at.topic == *topic) else { continue };
+            let files = entries(&directory);
+            let mut segments =
+                Vec::from_iter(files.iter().filter(|path| path.extension().is_some_and(|it| it == "log")));
+            segments.pop();
+            for segment in &segments[..(segments.len() * percent).div_ceil(100)] {
+                for path in files.iter().filter(|path| path.file_stem() == segment.file_stem()) {
+                    fs::remove_file(path).expect("the file can be removed");
+                }
+                self.effects.push((at.clone(), Feature::Corruption));
+            }
+        }
+    }
+
+    /// Replaces directories of a stopped node with empty ones.
+    pub fn empty_directories(&mut self, node: i32, directories: Directories) {
+        for path in self.directories(node, directories) {
+            let replicas = entries(&path).into_iter().filter_map(|directory| partition_of(&directory));
+            self.effects.extend(replicas.map(|at| (at, Feature::ReplacedDisk)));
+            fs::remove_dir_all(&path).expect("the directory can be removed");
+            fs::create_dir(&path).expect("a directory can be made");
+        }
+    }
+
+    /// Restarts the preferred leader of a topic's first partition, and waits until it leads again.
+    pub fn restart_leader(&mut self, node: i32, topic: Topic, replaces_disks: bool) {
+        self.stop(&[node], Stop::Clean);
+        if replaces_disks {
+            self.empty_directories(node, Directories::Disks);
+        }
+        self.cluster.node(node).start();
+        let requests = Requests::new(self.cluster.access().at(self.cluster.node(node).client_address));
+        requests.elect_preferred(&TopicPartition { topic: topic.into(), partition: 0 });
     }
 
     /// Restarts a node with empty mount points in place of its directories.
@@ -123,6 +168,7 @@ impl Machines {
         let metadata = metadata_directory(self.directory.path(), node);
         match which {
             Directories::All => DISKS.map(disk).into_iter().chain([metadata]).collect(),
+            Directories::Disks => DISKS.map(disk).into(),
             Directories::Disk(index) => vec![disk(index)],
             Directories::Metadata => vec![metadata],
         }
@@ -133,6 +179,13 @@ impl Machines {
         let relative = directory.strip_prefix(self.directory.path()).expect("all directories are in one folder");
         self.directory.path().join("snapshots").join(relative)
     }
+}
+
+/// The partition of one of the test's topics whose current replica is in this directory.
+fn partition_of(directory: &Path) -> Option<TopicPartition> {
+    let (topic, index) =
+        directory.file_name()?.to_str()?.split_once('-').filter(|(topic, _)| TOPICS.contains(topic))?;
+    Some(TopicPartition { topic: topic.into(), partition: index.parse().ok()? })
 }
 
 fn replace_by_copy(target: &Path, source: &Path) {

@@ -16,6 +16,7 @@ pub enum Action {
     Write {
         topic: Topic,
         first_key: u64,
+        shape: Shape,
         age_days: i64,
         producer: Option<usize>,
     },
@@ -23,6 +24,15 @@ pub enum Action {
         producer: usize,
         outcome: Outcome,
     },
+    /// Writes enough to close the active segments, so that they are compacted.
+    Roll(Topic),
+    /// Writes until the tombstones and markers of a compacted topic have expired, or a tiered topic is uploaded.
+    Age {
+        topic: Topic,
+        producer: Option<usize>,
+        is_replica_away: bool,
+    },
+    ElectPreferred(Topic),
     Configure(Topic, Policy),
     /// Without a `node`, the default of all brokers.
     ConfigureBroker {
@@ -76,6 +86,17 @@ pub enum Action {
     },
 }
 
+/// The records of a write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Shape {
+    /// About two segments, in which six keys are overwritten or deleted several times.
+    Overwrites,
+    /// One value for each of three keys.
+    Values,
+    /// One tombstone for each of two keys.
+    Tombstones,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stop {
     Clean,
@@ -95,6 +116,8 @@ pub enum Absence {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Directories {
     All,
+    /// Both log directories.
+    Disks,
     Disk(usize),
     Metadata,
 }
@@ -160,6 +183,28 @@ pub enum Fault {
         nodes: Vec<i32>,
         tail: Tail,
         percent: usize,
+        stop: Stop,
+    },
+    /// After the actions the node stops, and loses this percentage of a topic's closed segments, oldest first.
+    LostHead {
+        node: i32,
+        topic: Topic,
+        percent: usize,
+        stop: Stop,
+    },
+    /// After the actions the node restarts with empty directories.
+    ReplaceDisk {
+        node: i32,
+        directories: Directories,
+        stop: Stop,
+    },
+    /// The node is down during the actions. Before it returns, the preferred `leader` of the topic's first partition
+    /// restarts, and leads again.
+    Away {
+        node: i32,
+        leader: i32,
+        topic: Topic,
+        replaces_disks: bool,
         stop: Stop,
     },
     /// The node runs once on empty directories, and then gets its own back.

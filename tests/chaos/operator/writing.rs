@@ -11,11 +11,12 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::model::{Content, Outcome, Records};
 use super::requests::Requests;
+use super::steps::Shape;
 
 pub const DAY_MS: i64 = 86_400_000;
 pub const SEGMENT_BYTES: usize = 1024;
 
-/// The records of one action for one partition. They fill about two segments, and overwrite each of their keys.
+/// The records of one action for one partition.
 #[derive(Clone)]
 pub struct Write {
     at: TopicPartition,
@@ -25,16 +26,21 @@ pub struct Write {
 
 impl Write {
     /// `id` makes the values unique.
-    pub fn new(id: u64, at: TopicPartition, first_key: u64, age_days: i64, has_tombstones: bool) -> Write {
+    pub fn new(id: u64, at: TopicPartition, first_key: u64, age_days: i64, shape: Shape) -> Write {
+        let count = match shape {
+            Shape::Overwrites => 30,
+            Shape::Values => 3,
+            Shape::Tombstones => 2,
+        };
         let content = |index: u64| Content {
             key: (first_key + index % 6).to_string(),
-            value: (!has_tombstones || index % 10 != 7).then(|| format!("{id}-{index:.<50}")),
+            value: (shape != Shape::Tombstones && index % 10 != 7).then(|| format!("{id}-{index:.<50}")),
         };
-        Write { at, age_days, contents: (0..30).map(content).collect() }
+        Write { at, age_days, contents: (0..count).map(content).collect() }
     }
 
     fn records(&self) -> Vec<ProducerRecord> {
-        let now_ms = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970").as_millis() as i64;
+        let now_ms = now_ms();
         let record = |content: &Content| ProducerRecord {
             topic: self.at.topic.clone(),
             partition: Some(self.at.partition),
@@ -64,6 +70,10 @@ impl Write {
             self.acknowledged(deliveries).await
         }))
     }
+}
+
+pub fn now_ms() -> i64 {
+    SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970").as_millis() as i64
 }
 
 fn options() -> ProducerOptions {

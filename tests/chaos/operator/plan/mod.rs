@@ -1,12 +1,14 @@
 //! Turns a seed into steps. A plan does not depend on the cluster's responses, so a seed always
 //! gives the same steps.
 
+mod combinations;
+
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 
 use super::model::{Cleanup, Outcome, Policy};
-use super::steps::{Absence, Action, Directories, Fault, Outage, Step, Stop, Tail, Topic};
+use super::steps::{Absence, Action, Directories, Fault, Outage, Shape, Step, Stop, Tail, Topic};
 
 pub const TOPICS: [Topic; 3] = ["a", "b", "c"];
 pub const NODES: [i32; 3] = [1, 2, 3];
@@ -54,6 +56,15 @@ pub enum Operation {
     SnapshotOutage,
     LostTail,
     EmptyStart,
+    /// Keys of a compacted topic are deleted in transactions, and the tombstones and markers expire.
+    Changelog,
+    ReplaceDisk,
+    /// A follower of a compacted topic is away while the leader restarts or gets new disks.
+    Maintenance,
+    /// A stopped node loses its oldest segments, and later leads.
+    LostHead,
+    /// The previous four, DeleteRecords and reassignments, drawn independently for one topic.
+    Mix,
     /// This and the next two also add their faults to the steps of other operations.
     Restart,
     FullDisk,
@@ -82,6 +93,11 @@ pub const OPERATIONS: &[(&str, Operation)] = &[
     ("snapshot-outage", Operation::SnapshotOutage),
     ("lost-tail", Operation::LostTail),
     ("empty-start", Operation::EmptyStart),
+    ("changelog", Operation::Changelog),
+    ("replace-disk", Operation::ReplaceDisk),
+    ("maintenance", Operation::Maintenance),
+    ("lost-head", Operation::LostHead),
+    ("mix", Operation::Mix),
     ("restart", Operation::Restart),
     ("full-disk", Operation::FullDisk),
     ("clock-jump", Operation::ClockJump),
@@ -161,6 +177,13 @@ impl Planner<'_> {
             Operation::Snapshot | Operation::SnapshotOutage | Operation::LostTail | Operation::EmptyStart => {
                 self.outdate_node(operation, topic);
             }
+            Operation::Changelog | Operation::Maintenance => {
+                self.begin_policy(topic, Cleanup::Compact);
+                if operation == Operation::Changelog { self.delete_keys(topic) } else { self.maintain(topic) }
+            }
+            Operation::ReplaceDisk => self.replace_disk(topic),
+            Operation::LostHead => self.lose_head(topic),
+            Operation::Mix => self.mix(topic),
             Operation::Restart | Operation::FullDisk | Operation::ClockJump => {
                 let fault = self.fault_of(operation);
                 self.write_during(&TOPICS, fault);
@@ -351,7 +374,7 @@ impl Planner<'_> {
 
     fn write(&mut self, topic: Topic, producer: Option<usize>) -> Action {
         let (first_key, age_days) = (self.random.random_range(0..20), self.one_of(&[30, 30, 30, 1]));
-        Action::Write { topic, first_key, age_days, producer }
+        Action::Write { topic, first_key, shape: Shape::Overwrites, age_days, producer }
     }
 
     fn stop(&mut self) -> Stop {
