@@ -37,7 +37,9 @@ fn kind_of(relative: &Path) -> String {
     if ["corrupt", "-stray", ".deleted"].iter().any(|mark| path.contains(mark)) {
         return "set aside".to_owned();
     }
-    let prefix = ["raftsman-journal", "snap", "unreplayed"].into_iter().find(|prefix| name.starts_with(prefix));
+    let prefix = ["raftsman-journal", "raftsman-head", "raftsman-start", "snap", "unreplayed"]
+        .into_iter()
+        .find(|prefix| name.starts_with(prefix));
     let kind = prefix.unwrap_or(name.trim_start_matches(|it: char| it.is_ascii_digit()));
     if path.starts_with("__cluster_metadata") { format!("metadata {kind}") } else { kind.to_owned() }
 }
@@ -48,8 +50,8 @@ pub fn inflict(fault: Fault, path: &Path, random: &mut StdRng) -> io::Result<Str
     if fault == Fault::Remove || bytes.is_empty() {
         return fs::remove_file(path).map(|()| "removed".to_owned());
     }
-    // The journal and the metadata store consist mostly of unused zeros.
-    let used: Vec<usize> = (0..bytes.len()).filter(|position| bytes[*position] != 0).collect();
+    // The journal and the metadata store consist mostly of unused zeros or ones.
+    let used: Vec<usize> = (0..bytes.len()).filter(|position| !matches!(bytes[*position], 0 | 0xff)).collect();
     let position = match used.len() < bytes.len() / 2 && !used.is_empty() && random.random_bool(0.8) {
         true => used[random.random_range(0..used.len())],
         false => random.random_range(0..bytes.len()),

@@ -64,6 +64,16 @@ pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<
     Ok(Some(bytes))
 }
 
+/// Renames an empty file whose name is its only content. Creates `to` if there is no such file. Nothing is synced.
+pub(crate) fn move_marker(fs: &dyn FileSystem, from: Option<&Path>, to: &Path) -> Result<(), StorageError> {
+    match from.map_or(Err(ErrorKind::NotFound.into()), |from| fs.rename(from, to)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            fs.open(to, OpenMode::Create).map(drop).context("create", to)
+        }
+        renamed => renamed.context("rename into place", to),
+    }
+}
+
 pub(crate) fn remove_if_exists(fs: &dyn FileSystem, path: &Path) -> Result<(), StorageError> {
     match fs.remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(StorageError::new("remove", path, error)),

@@ -46,6 +46,10 @@ impl StorageError {
         self.source.kind() == io::ErrorKind::InvalidData
     }
 
+    pub(crate) fn is_not_found(&self) -> bool {
+        self.source.kind() == io::ErrorKind::NotFound
+    }
+
     /// Returns whether the cause is temporary (no disk space or no file descriptors) and the log is unchanged.
     pub fn is_transient(&self) -> bool {
         self.is_out_of_space() || self.is_out_of_files()
@@ -77,6 +81,11 @@ fn setup_advice(error: &io::Error) -> &'static str {
         Some(Errno::MFILE) => "; raise the open file limit (ulimit -n)",
         _ => "",
     }
+}
+
+/// Quotes a word of a shell command in an error message.
+pub(crate) fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
@@ -130,11 +139,11 @@ pub enum LogError {
         path.display()
     )]
     CaseConflict { path: PathBuf, existing: String },
-    /// Flushed data is corrupt or missing. Nothing was truncated. The operator must restore the data from another
-    /// replica, or move the partition's directory away.
+    /// Flushed data is corrupt or missing. Nothing was truncated. The broker repairs the log from another replica.
     #[error(
         "{} is corrupt at position {position} (offset {offset}), below its recovery point {recovery_point}: \
-         {reason}; the file was left as it is, restore this replica from another one",
+         {reason}; the file was left as it is; do not remove it, because the broker restores the records from another \
+         replica",
         path.display()
     )]
     CorruptBelowRecoveryPoint {
@@ -166,7 +175,7 @@ pub enum LogError {
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("partition.metadata") => {
-            "; restore it, or remove it, and the replica is assigned to the topic which now has its name"
+            "; restore it from another replica, unless the topic was deleted and created again"
         }
         _ => "",
     }

@@ -53,6 +53,9 @@
 //!
 //! - If two batches conflict, the corrupt batch is the one that follows an offset gap, or the one whose leader epoch
 //!   the log never had.
+//! - The first segment is the start of the log only if a deletion is recorded (see `log::start_marker`).
+//! - An index of aborted transactions is trusted only if a producer snapshot confirms it (see `log::index_checks`).
+//! - A journal that may be incomplete or outdated only extends logs, and makes its directory stale.
 //! - An offset gap between segments means a lost segment, unless Kafka's compaction may have left the gap. That is
 //!   assumed if Kafka wrote the producer snapshot after the gap, or if there is no such snapshot and the preceding
 //!   segment is compacted. Raftsman's snapshots are recognized by their trailer (see `producer::snapshot`), which is

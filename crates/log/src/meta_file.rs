@@ -39,10 +39,9 @@ pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked:
     if new == old { Ok(()) } else { write_atomically(fs, &path, new.as_bytes()) }
 }
 
-/// Returns whether `meta.properties` exists and its version lacks the `+journal` suffix. That suffix keeps Kafka and
-/// older releases, which cannot replay the journal, from opening the directory.
-pub(crate) fn lacks_journal_mark(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
-    Ok(read_small(fs, &directory.join(NAME))?.is_some_and(|text| !has_mark(&text)))
+/// Returns whether the version in `meta.properties` has the `+journal` suffix, or `None` if there is no such file.
+pub(crate) fn read_journal_mark(fs: &dyn FileSystem, directory: &Path) -> Result<Option<bool>, StorageError> {
+    Ok(read_small(fs, &directory.join(NAME))?.map(|text| has_mark(&text)))
 }
 
 fn has_mark(text: &[u8]) -> bool {

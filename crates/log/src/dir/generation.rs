@@ -2,7 +2,8 @@
 //! older copy.
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_small, write_atomically};
+use crate::atomic_file::{read_small, remove_if_exists, write_atomically};
+use crate::error::IoContext;
 
 const NAME: &str = "raftsman-generation";
 
@@ -19,6 +20,12 @@ impl LogDirectory {
             tracing::warn!(file = %path.display(), "the file is corrupt, so the log directory may be treated as stale: {error}");
             0
         }))
+    }
+
+    /// Durably resets the generation, so that the controller treats the directory like an older copy.
+    pub(super) fn mark_stale(&self) -> Result<(), DirectoryError> {
+        remove_if_exists(&*self.fs, &self.path.join(NAME))?;
+        Ok(self.fs.sync_directory(&self.path).sync_context(&self.path)?)
     }
 
     /// Stores the generation durably.

@@ -10,7 +10,7 @@ use raftsman_records::crc32c;
 use super::meta_properties::parse;
 use super::{DirectoryError, LogDirectory, MetaProperties};
 use crate::atomic_file::{read_small, write_renamed};
-use crate::error::StorageError;
+use crate::error::{StorageError, quoted};
 use crate::fs::FileSystem;
 use crate::journal::Journal;
 use crate::meta_file::{self, with_mark};
@@ -30,10 +30,6 @@ fn is_corrupted(original: Option<String>, found: Option<String>) -> bool {
         }
         (original, _) => original.is_some(),
     }
-}
-
-fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 impl MetaProperties {

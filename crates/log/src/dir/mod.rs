@@ -46,8 +46,8 @@ pub enum DirectoryError {
     InUse { path: PathBuf },
     #[error(
         "there is not enough disk space for the {bytes} bytes of acknowledged records in the journal: free that much \
-         and start again; the directories kept_* belong to topics that were deleted; do not remove the files \
-         raftsman-journal-*: {source}"
+         and start again; the directories kept_* belong to deleted topics, which cannot be undeleted without them; \
+         do not remove the files raftsman-journal-*: {source}"
     )]
     NoSpaceForJournal { bytes: u64, source: StorageError },
     /// A file in the directory is invalid, or an I/O operation failed.

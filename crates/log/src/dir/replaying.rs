@@ -18,13 +18,23 @@ pub struct Replayed {
 
 impl LogDirectory {
     /// Replays the previous run's journal into the segments of the replicas in `found`, syncs them and removes the
-    /// journal. Call this before opening any log. An interrupted replay can be repeated.
+    /// journal. Call this before taking the clean shutdown marker. An interrupted replay can be repeated. If the
+    /// journal is incomplete or outdated, the directory becomes stale, so that its replicas cannot win an election.
     ///
     /// # Errors
-    /// Fails on an I/O error or a corrupt or stale journal, and then keeps the journal.
+    /// Fails on an I/O error or a corrupt frame, and then keeps the journal.
     pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
-        if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
+        if let Some(content) = JournalContent::read(&*self.fs, &self.path, self.has_clean_shutdown()?)? {
+            if let Some(defect) = content.defect {
+                self.mark_stale()?;
+                tracing::error!(
+                    directory = %self.path.display(),
+                    "{defect}, so the last acknowledged records may be lost here; the replicas are not eligible to lead \
+                     until they have caught up, and a partition without another replica continues without those records"
+                );
+                self.take_clean_shutdown()?;
+            }
             let with_id = found.iter().filter_map(|replica| {
                 Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
             });

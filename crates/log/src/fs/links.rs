@@ -13,7 +13,8 @@ pub enum Link {
 
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{} is a symbolic link to {}, which is missing or inaccessible: mount or restore the target, or remove the link",
+    "{} is a symbolic link to {}, which is missing or inaccessible: mount or restore the target, or remove the link \
+     if the target is lost for good",
     link.display(), target.display()
 )]
 pub struct DanglingLink {

@@ -1,17 +1,20 @@
 //! One of the journal's two files.
 
+use std::fmt;
 use std::hash::{BuildHasher, RandomState};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::format::BLOCK_BYTES;
+use super::format::{BLOCK_BYTES, FILLER, is_zeroed};
+use super::head::Head;
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode};
 
-pub(super) const NAME_PREFIX: &str = "raftsman-journal-";
-/// A file is zero-filled in chunks of this size, so that growing it does not starve concurrent flushes.
-const ZEROS_BYTES: u64 = 256 << 10;
+const NAME_PREFIX: &str = "raftsman-journal-";
+/// A file is filled in chunks of this size, so that growing it does not starve concurrent flushes.
+const FILL_BYTES: u64 = 256 << 10;
 
 /// The sequence number and random salt in a journal file's name. The number orders the two files. A frame is valid only
 /// if it has the file's salt, so renaming the file for reuse atomically invalidates all old frames.
@@ -29,22 +32,27 @@ impl Generation {
 
     /// Returns the generations of a directory's files, oldest first.
     pub(super) fn list(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<Generation>, StorageError> {
-        let of_name = |name: &str| {
-            let (number, salt) = name.strip_prefix(NAME_PREFIX)?.split_once('-')?;
-            Some(Generation { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? })
-        };
         let entries = fs.list_matching(directory, |name| name.starts_with(NAME_PREFIX)).context("list", directory)?;
-        let is_its_name = |generation: &Generation, name: &str| generation.path(directory).ends_with(name);
-        let found = entries
-            .iter()
-            .filter_map(|entry| of_name(&entry.name).filter(|generation| is_its_name(generation, &entry.name)));
+        let found = entries.iter().filter_map(|entry| Generation::parse(entry.name.strip_prefix(NAME_PREFIX)?));
         let mut generations: Vec<Generation> = found.collect();
         generations.sort_unstable();
         Ok(generations)
     }
 
     pub(super) fn path(self, directory: &Path) -> PathBuf {
-        directory.join(format!("{NAME_PREFIX}{:020}-{:016x}", self.number, self.salt))
+        directory.join(format!("{NAME_PREFIX}{self}"))
+    }
+
+    pub(super) fn parse(text: &str) -> Option<Generation> {
+        let (number, salt) = text.split_once('-')?;
+        let generation = Generation { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? };
+        (generation.to_string() == text).then_some(generation)
+    }
+}
+
+impl fmt::Display for Generation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:020}-{:016x}", self.number, self.salt)
     }
 }
 
@@ -54,6 +62,8 @@ pub(super) struct JournalFile {
     pub(super) path: PathBuf,
     /// The preallocated size. Writes below it change no file system metadata.
     pub(super) capacity: u64,
+    /// A range that includes every block that records have filled with zeros.
+    zeroed: Option<Range<u64>>,
     file: Arc<dyn File>,
 }
 
@@ -66,41 +76,65 @@ impl JournalFile {
     ) -> Result<JournalFile, StorageError> {
         let path = generation.path(directory);
         let file = fs.open(&path, OpenMode::Direct).context("create", &path)?;
-        Ok(JournalFile { generation, path, capacity: 0, file })
+        Ok(JournalFile { generation, path, capacity: 0, zeroed: None, file })
     }
 
-    /// Extends the file with zeros to `capacity` bytes. After a transient error, the file has its old size.
+    /// Extends the file to at least `capacity` bytes. After a transient error, the file has its old size.
     pub(super) fn grow(&mut self, capacity: u64) -> Result<(), StorageError> {
-        let mut zeros = AlignedBuffer::default();
-        for position in (self.capacity..capacity).step_by(ZEROS_BYTES as usize) {
-            let piece = zeros.first((capacity - position).min(ZEROS_BYTES) as usize);
-            if let Err(error) = self.file.write_all_at(piece, position).context("write", &self.path) {
-                self.file.set_length(self.capacity).context("truncate", &self.path)?;
-                return Err(error);
-            }
+        if capacity <= self.capacity {
+            return Ok(());
         }
-        self.file.sync_data().sync_context(&self.path)?;
-        self.capacity = self.capacity.max(capacity);
+        if let Err(error) = self.fill(self.capacity..capacity) {
+            self.file.set_length(self.capacity).context("truncate", &self.path)?;
+            return Err(error);
+        }
+        self.capacity = capacity;
         Ok(())
     }
 
-    pub(super) fn write_durably(&self, frame: &[u8], position: u64) -> Result<(), StorageError> {
+    /// Durably marks a range of the file as unused.
+    fn fill(&self, range: Range<u64>) -> Result<(), StorageError> {
+        let mut buffer = AlignedBuffer::default();
+        for position in range.clone().step_by(FILL_BYTES as usize) {
+            let piece = buffer.first((range.end - position).min(FILL_BYTES) as usize);
+            piece.fill(FILLER);
+            self.file.write_all_at(piece, position).context("write", &self.path)?;
+        }
+        self.file.sync_data().sync_context(&self.path)
+    }
+
+    pub(super) fn write_durably(&mut self, frame: &[u8], position: u64) -> Result<(), StorageError> {
+        let end = position + frame.len() as u64;
+        // The last block must stay unused. Only `Entry::Forget` can get this far.
+        self.grow(end + BLOCK_BYTES as u64)?;
+        if frame.chunks(BLOCK_BYTES).any(is_zeroed) {
+            self.zeroed.get_or_insert(position..end).end = end;
+        }
         self.file.write_all_at(frame, position).context("write", &self.path)?;
         self.file.sync_data().sync_context(&self.path)
     }
 
-    /// Durably invalidates all entries by renaming the file for a new generation, which has a new salt.
+    /// Durably invalidates all entries by renaming the file for the generation after `active`, which has a new salt.
+    /// Can be repeated after a transient error.
     pub(super) fn reuse(
         &mut self,
         fs: &dyn FileSystem,
         directory: &Path,
-        generation: Generation,
+        active: Generation,
     ) -> Result<(), StorageError> {
-        let path = generation.path(directory);
-        fs.rename(&self.path, &path).context("rename", &self.path)?;
-        self.generation = generation;
-        self.path = path;
-        fs.sync_directory(directory).sync_context(directory)
+        if self.generation < active {
+            let generation = Generation::new(active.number + 1);
+            let path = generation.path(directory);
+            fs.rename(&self.path, &path).context("rename", &self.path)?;
+            self.generation = generation;
+            self.path = path;
+        }
+        Head::Open(self.generation).replace(fs, directory, &[Head::Open(active)])?;
+        if let Some(zeroed) = self.zeroed.clone() {
+            self.fill(zeroed)?;
+            self.zeroed = None;
+        }
+        Ok(())
     }
 }
 

@@ -10,6 +10,9 @@
 //!
 //! The salt is a random number in the file's name, and changes whenever the file is reused. A frame is valid only with
 //! the current salt, so a replay never accepts a frame from an earlier use, or record data that looks like a frame.
+//!
+//! Unused blocks hold old frames or [`FILLER`], but never only zeros, and the last block always holds `FILLER`. A file
+//! that was truncated or zeroed therefore differs from one with fewer frames.
 
 use bytes::{Buf, BufMut, Bytes};
 use raftsman_records::{Chunks, crc32c};
@@ -17,6 +20,7 @@ use raftsman_types::{Offset, TopicId, TopicIdPartition, Uuid};
 
 /// Each frame starts at a multiple of this block size, so that a torn write cannot corrupt an earlier frame.
 pub(super) const BLOCK_BYTES: usize = 4096;
+pub(super) const FILLER: u8 = 0xff;
 const FRAME_HEADER_BYTES: usize = 16;
 const ENTRY_HEADER_BYTES: usize = 29;
 const WRITE_HEADER_BYTES: usize = 12;
@@ -114,6 +118,24 @@ pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize)
     }
     let is_followed = (position..file.len()).step_by(BLOCK_BYTES).any(|later| frame_at(salt, file, later).is_some());
     if is_followed { Err(position) } else { Ok((entries, position)) }
+}
+
+pub(super) fn is_zeroed(block: &[u8]) -> bool {
+    block.iter().all(|byte| *byte == 0)
+}
+
+/// Returns whether `rest`, the part of a file after its valid frames, begins with an incomplete frame.
+pub(super) fn is_torn(salt: u64, rest: &[u8]) -> bool {
+    rest.starts_with(&salt.to_be_bytes())
+}
+
+/// Returns whether `rest`, the part of a file after its valid frames, shows that the file was truncated or zeroed.
+/// Releases up to 0.3.0 have filled their files with zeros.
+pub(super) fn has_lost_frames(salt: u64, rest: &[u8], has_filler: bool) -> bool {
+    let Some((next, last)) = rest.first_chunk::<BLOCK_BYTES>().zip(rest.last_chunk::<BLOCK_BYTES>()) else {
+        return true;
+    };
+    has_filler && (is_zeroed(next) || (is_torn(salt, rest) && *last != [FILLER; BLOCK_BYTES]))
 }
 
 fn frame_at(salt: u64, file: &Bytes, position: usize) -> Option<Bytes> {

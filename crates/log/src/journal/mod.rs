@@ -10,6 +10,7 @@
 
 mod file;
 mod format;
+mod head;
 mod replay;
 
 pub(crate) use replay::JournalContent;
@@ -25,6 +26,8 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use self::file::{AlignedBuffer, Generation, JournalFile};
 use self::format::{BLOCK_BYTES, Entry, encode_frame, frame_bytes};
+use self::head::Head;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::FileSystem;
 use crate::meta_file::set_journal_mark;
@@ -97,9 +100,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Journal {
-    /// Returns whether a directory has journal files.
+    /// Returns whether a directory has any file of a journal.
     pub(crate) fn exists_in(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
-        Ok(!Generation::list(fs, directory)?.is_empty())
+        Ok(!Generation::list(fs, directory)?.is_empty() || !Head::list(fs, directory)?.is_empty())
     }
 
     /// Creates a journal that has no files, and rejects all entries, until the first [`Journal::turn`].
@@ -125,7 +128,7 @@ impl Journal {
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
         // The last sixteenth of the file is reserved for `Entry::Forget`. `Journal::forget` therefore needs no new disk
         // space, and works even when the disk is full.
-        let fits = end <= queue.capacity - queue.capacity / 16;
+        let fits = end + BLOCK_BYTES as u64 <= queue.capacity - queue.capacity / 16;
         if fits {
             queue.push(entry);
         }
@@ -151,7 +154,7 @@ impl Journal {
             let next = Vec::with_capacity(queue.entries.len());
             (std::mem::replace(&mut queue.entries, next), queue.bytes)
         };
-        let Some(file) = writer.file.as_ref().filter(|_| !entries.is_empty()) else { return Ok(()) };
+        let Some(file) = writer.file.as_mut().filter(|_| !entries.is_empty()) else { return Ok(()) };
         let frame = writer.buffer.first(frame_bytes(bytes));
         encode_frame(file.generation.salt, &entries, frame);
         if let Err(error) = file.write_durably(frame, writer.position) {
@@ -249,8 +252,8 @@ impl Journal {
         if !self.has_space_for(2 * bytes)? {
             return Err(StorageError::new("create a journal in", directory, ErrorKind::StorageFull.into()));
         }
-        // Remove the empty journal files that a failed earlier call may have left.
-        file::remove_all(fs, directory)?;
+        // Remove the empty journal that a failed earlier call may have left.
+        self.remove_files()?;
         let create = |number| -> Result<JournalFile, StorageError> {
             let mut file = JournalFile::create(fs, directory, Generation::new(number))?;
             file.grow(bytes)?;
@@ -258,7 +261,7 @@ impl Journal {
         };
         let first = create(0)?;
         let second = create(1)?;
-        fs.sync_directory(directory).sync_context(directory)?;
+        Head::Open(second.generation).replace(fs, directory, &[])?;
         set_journal_mark(fs, directory, true)?;
         self.write_to(&mut lock(&self.writer), first);
         self.exists.store(true, Ordering::Relaxed);
@@ -278,8 +281,8 @@ impl Journal {
     pub fn release(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
-        let next = lock(&self.writer).file.as_ref().map_or(0, |current| current.generation.number + 1);
-        other.file.reuse(&*self.fs, &self.directory, Generation::new(next))?;
+        let Some(active) = lock(&self.writer).file.as_ref().map(|file| file.generation) else { return Ok(()) };
+        other.file.reuse(&*self.fs, &self.directory, active)?;
         lock(&self.queue).previous.clear();
         other.is_free = true;
         if other.file.capacity < other.wanted_bytes && self.has_space_for(other.wanted_bytes)? {
@@ -300,8 +303,21 @@ impl Journal {
         *writer = Writer::default();
         *lock(&self.queue) = Queue::default();
         self.exists.store(false, Ordering::Relaxed);
-        file::remove_all(&*self.fs, &self.directory)?;
-        Ok(set_journal_mark(&*self.fs, &self.directory, false)?)
+        Ok(self.remove_files()?)
+    }
+
+    fn remove_files(&self) -> Result<(), StorageError> {
+        let fs = &*self.fs;
+        let directory = &self.directory;
+        let heads = Head::list(fs, directory)?;
+        if heads.is_empty() && Generation::list(fs, directory)?.is_empty() {
+            return set_journal_mark(fs, directory, false);
+        }
+        // The mark is removed after the files, because that needs disk space. Meanwhile the head explains their absence.
+        Head::Closed.replace(fs, directory, &heads)?;
+        file::remove_all(fs, directory)?;
+        set_journal_mark(fs, directory, false)?;
+        remove_if_exists(fs, &Head::Closed.path(directory))
     }
 }
 

@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use super::file::{Generation, NAME_PREFIX};
-use super::format::{Entry, decode_file, length_of};
+use super::file::Generation;
+use super::format::{BLOCK_BYTES, Entry, FILLER, decode_file, has_lost_frames, is_torn, length_of};
+use super::head::Head;
 use crate::atomic_file::write_renamed;
-use crate::error::{IoContext, LogError, StorageError};
-use crate::fs::{FileSystem, OpenMode, read_full_at};
-use crate::meta_file::lacks_journal_mark;
+use crate::error::{IoContext, LogError, StorageError, quoted};
+use crate::fs::{File, FileSystem, OpenMode, read_full_at};
+use crate::log::segments_among;
+use crate::meta_file::read_journal_mark;
 
 /// A contiguous range of a segment's bytes.
 #[derive(Debug)]
@@ -22,49 +24,76 @@ struct Run {
     pieces: Vec<Bytes>,
 }
 
+impl Run {
+    /// Returns whether the run's bytes equal those of a file of `length` bytes, as far as the file has them.
+    fn matches(&self, file: &dyn File, length: u64) -> std::io::Result<bool> {
+        let mut stored = vec![0; (self.end.min(length) - self.position) as usize];
+        read_full_at(file, &mut stored, self.position)?;
+        Ok(self.pieces.iter().flatten().take(stored.len()).eq(&stored))
+    }
+}
+
+#[derive(Debug)]
+struct ReadFile {
+    path: PathBuf,
+    /// The position where the valid frames end.
+    end: u64,
+    is_torn: bool,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct JournalContent {
     /// The byte ranges to replay, by partition and segment base offset. Every partition has at least one segment.
     segments: BTreeMap<TopicIdPartition, BTreeMap<Offset, Vec<Run>>>,
-    /// The path of each journal file, and the position where its valid frames end.
-    files: Vec<(PathBuf, u64)>,
+    files: Vec<ReadFile>,
+    /// Why the journal may lack entries or be older than the segments. Its entries may then have been revoked, so the
+    /// replay only appends to logs, and never overwrites their bytes.
+    pub(crate) defect: Option<&'static str>,
 }
 
 impl JournalContent {
-    /// Reads a directory's journal. Returns `None` if it has none.
-    pub(crate) fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<JournalContent>, LogError> {
-        let mut content = JournalContent::default();
+    /// Reads a directory's journal. Returns `None` if the segments need none. `is_clean` says whether the directory has
+    /// a clean shutdown marker.
+    pub(crate) fn read(
+        fs: &dyn FileSystem,
+        directory: &Path,
+        is_clean: bool,
+    ) -> Result<Option<JournalContent>, LogError> {
         let generations = Generation::list(fs, directory)?;
+        let is_marked = read_journal_mark(fs, directory)?.unwrap_or(!generations.is_empty());
+        if !is_marked && (is_clean || generations.is_empty()) {
+            if !generations.is_empty() {
+                tracing::warn!(directory = %directory.display(), "removing a journal that is older than the last clean shutdown");
+            }
+            return Ok(None);
+        }
+        let heads = Head::list(fs, directory)?;
+        let mut content = JournalContent::default();
         for generation in &generations {
             let path = generation.path(directory);
             let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
             let mut bytes = vec![0; file.length().context("read", &path)? as usize];
             let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
-            let (entries, end) = decode_file(generation.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
-                // Tell the operator to set both files aside. Neither can be replayed alone, because the newer file may
-                // revoke entries of the older file.
-                let rename = |it: &Generation| format!("mv '{0}' '{0}.corrupt'", it.path(directory).display());
-                let reason = format!(
-                    "it is corrupt at byte {position}, and has the last records that were flushed here. Replicas copy \
-                     those records from other brokers; a partition without another replica loses them. To continue, \
-                     run `{}`, and start the node again",
-                    generations.iter().map(rename).collect::<Vec<_>>().join(" && ")
-                );
-                LogError::MalformedFile { path: path.clone(), reason }
-            })?;
-            if !entries.is_empty() && lacks_journal_mark(fs, directory)? {
-                let reason = format!(
-                    "meta.properties does not mention a journal, so the segments may have changed since it was written. If \
-                     another program has used the directory, remove all files named {NAME_PREFIX}*; otherwise append \
-                     +journal to the version in meta.properties"
-                );
-                return Err(LogError::MalformedFile { path, reason });
-            }
+            let bytes = Bytes::from(bytes).slice(..read);
+            let (entries, end) = decode_file(generation.salt, &bytes).map_err(|position| corrupt(&path, position))?;
             entries.into_iter().for_each(|entry| content.add(entry));
-            content.files.push((path, end as u64));
+            let rest = bytes.get(end..).unwrap_or_default();
+            if has_lost_frames(generation.salt, rest, !heads.is_empty()) {
+                content.defect = Some("a journal file was truncated or zeroed");
+            }
+            content.files.push(ReadFile { path, end: end as u64, is_torn: is_torn(generation.salt, rest) });
         }
         content.segments.retain(|_, segments| !segments.is_empty());
-        Ok((!content.files.is_empty()).then_some(content))
+        if heads == [Head::Closed] || (!is_marked && content.segments.is_empty()) {
+            // A crash has interrupted the journal's removal or creation.
+            return Ok(None);
+        }
+        if !is_marked || is_clean {
+            content.defect = Some("the segments may have changed since the journal was written");
+        } else if !is_one_journal(&generations, &heads) {
+            content.defect = Some("a journal file is missing, or comes from an older copy of the directory");
+        }
+        Ok(Some(content))
     }
 
     pub(crate) fn partitions(&self) -> impl Iterator<Item = TopicIdPartition> {
@@ -79,12 +108,19 @@ impl JournalContent {
         self.segments.values().flat_map(BTreeMap::values).flatten().map(|run| run.end - run.position).sum()
     }
 
-    /// Truncates each journal file after its last frame, to free the preallocated disk space.
+    /// Truncates each journal file one block after its last frame, to free the preallocated disk space.
     pub(crate) fn trim_files(&self, fs: &dyn FileSystem) -> Result<(), StorageError> {
-        self.files.iter().try_for_each(|(path, end)| {
+        // Keep the evidence of a defect for the next replay.
+        for ReadFile { path, end, is_torn } in self.files.iter().filter(|_| self.defect.is_none()) {
             let file = fs.open(path, OpenMode::ReadWrite).context("open", path)?;
-            file.set_length(*end).and_then(|()| file.sync_data()).context("truncate", path)
-        })
+            if *is_torn {
+                file.write_all_at(&[FILLER; BLOCK_BYTES], *end)
+                    .and_then(|()| file.sync_data())
+                    .context("write", path)?;
+            }
+            file.set_length(end + BLOCK_BYTES as u64).and_then(|()| file.sync_data()).context("truncate", path)?;
+        }
+        Ok(())
     }
 
     fn add(&mut self, entry: Entry) {
@@ -116,9 +152,11 @@ impl JournalContent {
                 write_renamed(fs, &path, &run.pieces.concat(), true)?;
                 tracing::error!(
                     file = %path.display(),
-                    "saved the last records of a replica that is missing; unless another broker has them, write the file \
-                     into {base_offset:020}.log at byte {} before you put the replica back",
-                    run.position
+                    "saved the last records of a replica that is missing; if no other broker has them, and \
+                     {base_offset:020}.log is the replica's newest segment and has {0} to {1} bytes, back that segment \
+                     up and write the file into it at byte {0} before you put the replica back",
+                    run.position,
+                    run.end
                 );
             }
         }
@@ -134,7 +172,14 @@ impl JournalContent {
         sync_each: bool,
     ) -> Result<u64, StorageError> {
         let mut written = 0;
-        for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
+        // Compaction may have replaced any segment but the newest.
+        let newest = match self.defect {
+            Some(_) => segments_among(&fs.list(directory).context("list", directory)?).into_keys().next_back(),
+            None => None,
+        };
+        for (base_offset, runs) in
+            self.segments.get(&at).into_iter().flatten().filter(|(base, _)| Some(**base) >= newest)
+        {
             let path = directory.join(format!("{base_offset:020}.log"));
             let file = match fs.open(&path, OpenMode::ReadWrite) {
                 // Skip the entries of a segment that retention has deleted.
@@ -147,6 +192,9 @@ impl JournalContent {
                     tracing::error!(segment = %path.display(), length, "the segment has lost flushed records: the journal continues it at byte {}", run.position);
                     break;
                 }
+                if self.defect.is_some() && !run.matches(&*file, length).context("read", &path)? {
+                    continue;
+                }
                 file.write_pieces_at(&run.pieces, run.position).context("restore flushed records to", &path)?;
                 length = length.max(run.end);
                 written += run.end - run.position;
@@ -157,4 +205,22 @@ impl JournalContent {
         }
         Ok(written)
     }
+}
+
+/// Returns whether these are the two files of the journal that was last in use.
+fn is_one_journal(files: &[Generation], heads: &[Head]) -> bool {
+    let is_pair = matches!(files, [older, newer] if newer.number - older.number == 1);
+    // The head is renamed after the file, so it may still name the older one.
+    is_pair && heads.iter().all(|head| files.iter().any(|file| *head == Head::Open(*file)))
+}
+
+/// Returns the error for a corrupt frame. Its remedy keeps the frames before that one.
+fn corrupt(path: &Path, position: usize) -> LogError {
+    let file = quoted(&path.to_string_lossy());
+    let reason = format!(
+        "it is corrupt at byte {position}, and has the last records that were flushed here. Replicas copy those records \
+         from other brokers; a partition without another replica loses them. To continue, run \
+         `cp {file} {file}.corrupt && dd if=/dev/null of={file} bs=1 seek={position}`, and start the node again"
+    );
+    LogError::MalformedFile { path: path.to_owned(), reason }
 }

@@ -347,7 +347,7 @@ impl Log {
             active.release_space(&self.storage)?;
         }
         let created = Segment::create(&self.storage, base_offset, now, &self.config)?;
-        // All steps above can be retried after an error. The steps below cannot fail.
+        // All steps above can be retried after an error. The steps below have no transient errors.
         self.unsynced_side_files.extend(active.index_paths(&self.storage));
         self.unsynced_side_files.push(snapshot_path(&self.storage, base_offset));
         if !active.is_dirty() {
@@ -355,7 +355,7 @@ impl Log {
         }
         self.segments.push(created);
         self.names_changed += 1;
-        Ok(())
+        self.create_start_marker()
     }
 }
 

@@ -1,13 +1,13 @@
 //! Opens a log whose flushed batches are corrupt or missing, so that a repair can fetch just the affected batches.
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use raftsman_types::{CollectMap, Offset};
+use raftsman_types::Offset;
 
-use super::partition_files::{base_offset_of, has_snapshot};
+use super::partition_files::{corruption_mark_path, has_snapshot, segment_lengths};
 use super::recovery::Keeping;
+use super::replaced_segments::replaced_by;
 use super::{Log, LogOpening, OpeningWork, Recovery};
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
 use crate::fs::OpenMode;
@@ -40,6 +40,23 @@ impl LogOpening {
         self.open_corrupt(&|_| (), Keeping::default(), true)
     }
 
+    /// Quarantines the segments that compaction has merged into the one at `base_offset`. Returns false if none.
+    fn remove_replaced(
+        &self,
+        storage: &LogStorage,
+        base_offset: Offset,
+        keeping: Keeping<'_>,
+    ) -> Result<bool, StorageError> {
+        let replaced = replaced_by(storage, base_offset)?;
+        for base in &replaced {
+            let segment = Segment::unread(storage, *base, 0, self.now);
+            tracing::warn!(segment = %segment.path(storage).display(), "removing a segment that compaction has already replaced");
+            keep_truncated(storage, keeping.truncated_in, *base, None)?;
+            segment.remove(storage)?;
+        }
+        Ok(!replaced.is_empty())
+    }
+
     fn open_corrupt(
         self,
         report: &dyn Fn(OpeningWork),
@@ -49,6 +66,12 @@ impl LogOpening {
         let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
         let keeping = Keeping { written_batches: true, ..keeping };
         let mut opened = self.clone().open_keeping(report, keeping);
+        while let Err(LogError::CorruptBelowRecoveryPoint { path, .. }) = &opened
+            && let Some(base_offset) = segment_base_offset(path)
+            && self.remove_replaced(&storage, base_offset, keeping)?
+        {
+            opened = self.clone().open_keeping(report, keeping);
+        }
         let Err(LogError::CorruptBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
         let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, keeping.truncated_in)?;
         if !is_intact && !may_lose_end {
@@ -78,12 +101,6 @@ impl LogOpening {
     }
 }
 
-/// Returns the length of each segment file, by base offset.
-fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
-    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
-    Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect_map())
-}
-
 /// Creates the empty segment files that a corrupt log needs in order to open: a placeholder at `offset` if a whole
 /// segment is lost, and a new active segment at `end` if the corrupt segment is the last one. `base_offset`, `position`
 /// and `offset` locate the corruption. Returns whether any file was created.
@@ -98,7 +115,7 @@ fn add_segments(
     let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
     // Detect whether a whole segment is lost. There are two cases. If this segment's file ends cleanly at `offset` and
     // a producer snapshot exists there, the next segment is lost, because each roll writes such a snapshot. If this
-    // segment's file is missing, it was the log's first segment, and `list_segments` has found only its indexes.
+    // segment's file is missing, it was the log's first segment.
     let is_lost = match lengths.get(&base_offset) {
         Some(length) => *length == position && has_snapshot(storage, offset)?,
         None => true,
@@ -108,6 +125,9 @@ fn add_segments(
         new_bases.push(end);
     }
     if is_lost && !lengths.contains_key(&offset) {
+        // The mark tells the placeholder from a segment that Kafka's compaction has emptied.
+        let mark = corruption_mark_path(storage, offset);
+        storage.fs.open(&mark, OpenMode::Create).context("create", &mark)?;
         new_bases.push(offset);
     }
     for base in &new_bases {

@@ -1,6 +1,8 @@
 //! Restores the leader epochs when a log is opened. They are read from `leader-epoch-checkpoint` and verified against
 //! the batches.
 
+use raftsman_types::{LeaderEpoch, Offset};
+
 use super::epoch_comparison::agrees_at;
 use super::recovery::LoadedSegments;
 use crate::epoch_cache::EpochCache;
@@ -21,8 +23,13 @@ pub(super) fn restore_epochs(
         Some(mut epochs) if agrees(storage, &epochs, loaded)? => {
             empty_epoch = epochs.latest().filter(|entry| entry.start_offset == end);
             let batches_are_right = loaded.epoch_comparison.corrupt().is_none();
-            if batches_are_right && loaded.epochs.iter().any(|(epoch, offset)| epochs.epoch_of(*offset) != Some(*epoch))
-            {
+            // The file omits offsets below the log start. That is no reason to discard the epochs of lost batches.
+            let is_complete = !loaded.segments.iter().any(|segment| segment.is_incomplete);
+            let needs_all = is_complete || epochs.entries().is_empty();
+            let differs = |(epoch, offset): &(LeaderEpoch, Offset)| {
+                epochs.epoch_of(*offset).map_or(needs_all, |stored| stored != *epoch)
+            };
+            if batches_are_right && loaded.epochs.iter().any(differs) {
                 epochs.truncate_from_end(loaded.scanned_from.unwrap_or(end));
                 for &(epoch, offset) in &loaded.epochs {
                     epochs.assign(epoch, offset);
@@ -86,6 +93,12 @@ fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) ->
     let first = loaded.segments.first().map_or(0, |first| first.base_offset);
     let starts = stored.entries().iter().map(|entry| entry.start_offset);
     let mut offsets: Vec<_> = starts.flat_map(|start| [start - 1, start]).chain([first, upto - 1]).collect();
+    // An offset within lost batches proves nothing, so also check the last batch before them.
+    for segment in loaded.segments.iter().filter(|segment| segment.is_incomplete) {
+        let mut last = segment.base_offset - 1;
+        segment.visit_headers(storage, |header| last = header.last_offset())?;
+        offsets.push(last);
+    }
     offsets.sort_unstable();
     offsets.dedup();
     for offset in offsets {

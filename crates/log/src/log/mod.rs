@@ -9,6 +9,8 @@ mod deferring;
 mod epoch_comparison;
 mod epoch_recovery;
 mod flushing;
+mod gaps;
+mod index_checks;
 mod journalling;
 mod open;
 mod partition_files;
@@ -18,9 +20,11 @@ mod record_times;
 mod recovery;
 mod relocation;
 mod repairing;
+mod replaced_segments;
 mod retention;
 mod scrubbing;
 mod sequence_restart;
+mod start_marker;
 mod stored_batches;
 mod swap_recovery;
 mod timestamps;
@@ -28,7 +32,10 @@ mod transactions;
 mod truncation;
 
 pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
-pub(crate) use partition_files::{CORRUPT_SUFFIX, base_offset_of, is_replica_file, read_topic_id};
+pub(crate) use partition_files::{
+    base_offset_of, corruption_mark_path, is_replica_file, read_topic_id, segments_among,
+};
+pub(crate) use start_marker::START_PREFIX;
 
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};
@@ -67,6 +74,8 @@ pub struct Log {
     /// Ordered by base offset and never empty. The last one is the active segment.
     segments: Vec<Segment>,
     log_start_offset: Offset,
+    /// The file that records the log start offset, if it exists.
+    start_marker: Option<start_marker::StartMarker>,
     log_end_offset: Offset,
     /// Everything below this offset is durable, in the segments or in the journal.
     flushed_offset: Offset,
@@ -94,6 +103,7 @@ pub struct Log {
     /// change does not bump `epoch_version`, and is written only with the next append or removal of records.
     empty_epoch_changed: bool,
     producers: ProducerState,
+    undecided: Vec<index_checks::UndecidedTransaction>,
     tail: TailCache,
     /// Whether the write of an append may be deferred to the next flush.
     defers_writes: bool,

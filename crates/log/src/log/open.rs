@@ -8,10 +8,11 @@ use raftsman_types::{Offset, TopicId, WallTime};
 use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
-    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path, snapshots_among,
-    topic_id_path, write_caps, write_first_caps, write_topic_id,
+    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_snapshot, read_topic_id, segments_among,
+    snapshot_path, snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
 };
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
+use super::start_marker::RecordedStart;
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
@@ -43,7 +44,7 @@ pub struct LogOpening {
     pub topic_id: TopicId,
     pub config: Arc<LogConfig>,
     pub shutdown: PreviousShutdown,
-    /// Everything below this offset was flushed.
+    /// Everything below this offset was flushed. May be [`LogOpening::NO_RECOVERY_POINT`].
     pub recovery_point: Offset,
     /// The high watermark in the directory's checkpoint file, or 0 if there is none. Opening lowers the value if the
     /// log was truncated or recreated after the checkpoint. [`Log::known_high_watermark`] returns the adjusted value.
@@ -61,6 +62,9 @@ pub enum OpeningWork {
 }
 
 impl LogOpening {
+    /// The recovery point of a log that has no entry in the checkpoint file.
+    pub const NO_RECOVERY_POINT: Offset = -1;
+
     /// Opens the log, and calls `report` repeatedly during a long recovery or conversion.
     ///
     /// # Errors
@@ -153,6 +157,7 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
+    // tidy: long because the order of the steps is what makes recovery safe
     pub(super) fn load_log(
         opening: LogOpening,
         converted: usize,
@@ -170,23 +175,38 @@ impl Log {
         let shutdown = check_links(&storage, &entries, shutdown)?;
         storage.fs = Arc::new(ListedFs::new(Arc::clone(&fs), Arc::clone(&storage.directory), entries.clone()));
         let mut caps = read_caps(&storage)?;
-        let checkpointed = recovery_point;
-        let recovery_point = recovery_point.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
+        // A log has caps until its first checkpoint, so without them the checkpoint entry is lost.
+        let is_checkpoint_lost = recovery_point == LogOpening::NO_RECOVERY_POINT && caps.is_none();
+        let checkpointed = recovery_point.max(0);
+        let recovery_point = checkpointed.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
         let entries = finish_swaps(&storage, entries, recovery_point)?;
-        let files = list_segments(&storage, &entries, recovery_point)?;
+        let mut files = segments_among(&entries);
         let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
         if stored_id.is_none() && files.values().all(|length| *length == 0) {
             // The log has neither a topic id nor records, so a crash happened before its first flush. Recreate the log.
+            for entry in entries.iter().filter(|entry| is_replica_file(entry)) {
+                remove_if_exists(&*fs, &storage.directory.join(&entry.name))?;
+            }
             return Ok((create(LogStorage::new(fs, storage.directory), topic_id, config, now)?, Recovery::default()));
         }
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
+        let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref());
+        start.check(&mut files, recovery_point)?;
+        remove_leftovers(&storage, &entries, &files)?;
+        let flushed_end = match shutdown {
+            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark)?,
+            PreviousShutdown::Clean => reached_end(&storage, &entries, recovery_point)?,
+            _ => recovery_point,
+        };
         let loader = SegmentLoader {
             storage: &storage,
             config: &config,
             clean_shutdown: shutdown == PreviousShutdown::Clean,
             recovery_point,
             checkpointed,
+            flushed_end,
+            allows_gaps: start.allows_gaps(),
             now,
             epochs: stored_epochs.as_ref(),
             checked,
@@ -203,7 +223,8 @@ impl Log {
             storage.sync_directory()?;
         }
         let recovery = loaded.recovery;
-        let log = Log::of_segments(storage, loaded, stored_epochs, recovery_point, shutdown, now)?;
+        let was_scanned = loaded.scanned_from.is_some();
+        let log = Log::of_segments(storage.clone(), loaded, stored_epochs, recovery_point, shutdown, now)?;
         // A log that had no segments was recreated above and has never been flushed, so it counts as new.
         let is_new = log.is_new || (has_none && shutdown != PreviousShutdown::UncleanSynced);
         let mut log = Log { topic_id, config, caps, is_new, ..log };
@@ -217,7 +238,11 @@ impl Log {
         // The checkpointed high watermark may be that of an earlier partition of the same name, so apply `caps` to it.
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.restore_corruption_marks(&entries)?;
+        if !was_scanned {
+            log.check_index_of_closed_log()?;
+        }
         log.restore_producers(snapshots_among(&entries))?;
+        start.restore(&mut log, now)?;
         // Close the files, because startup opens many logs and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
         log.storage.fs = fs;
@@ -287,6 +312,7 @@ impl Log {
             config: Arc::default(),
             segments: Vec::new(),
             log_start_offset: 0,
+            start_marker: None,
             log_end_offset: 0,
             flushed_offset: 0,
             synced_offset: 0,
@@ -303,6 +329,7 @@ impl Log {
             epoch_version_durable: 0,
             empty_epoch_changed: false,
             producers: crate::producer::ProducerState::default(),
+            undecided: Vec::new(),
             tail: TailCache::default(),
             defers_writes: false,
             deferral_budget: None,
@@ -359,43 +386,30 @@ fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: Topic
     }
 }
 
-/// Returns the file length of each segment, by base offset. Also removes the leftovers of a crash: temporary files,
-/// `.deleted` files, and indexes without a `.log` file.
-///
-/// Fails if such an index lies below both the first segment and the recovery point, and has no `.log.deleted` file
-/// either. Its segment was then lost. An interrupted deletion cannot be the cause, because deletion renames the indexes
-/// before the `.log` file.
-fn list_segments(
+/// Returns the highest of `known` and the offsets at which the log was rolled or closed.
+fn reached_end(storage: &LogStorage, entries: &[DirectoryEntry], known: Offset) -> Result<Offset, StorageError> {
+    let rolled = entries.iter().filter_map(|entry| base_offset_of(&entry.name, ".log")).fold(known, Offset::max);
+    let Some(closed) = snapshots_among(entries).pop().filter(|offset| *offset > rolled) else { return Ok(rolled) };
+    let is_valid = read_snapshot(storage, closed)?.is_some_and(|snapshot| snapshot.seal.is_some());
+    Ok(if is_valid { closed } else { rolled })
+}
+
+/// Removes the leftovers of a crash: temporary files, `.deleted` files, and indexes without a `.log` file.
+fn remove_leftovers(
     storage: &LogStorage,
     entries: &[DirectoryEntry],
-    recovery_point: Offset,
-) -> Result<BTreeMap<Offset, u64>, LogError> {
-    let mut segments = BTreeMap::new();
-    for entry in entries.iter().filter(|entry| !entry.is_directory) {
-        if let Some(base) = base_offset_of(&entry.name, ".log") {
-            segments.insert(base, entry.length);
-        }
-    }
-    let is_there = |name: String| entries.iter().any(|entry| entry.name == name);
+    segments: &BTreeMap<Offset, u64>,
+) -> Result<(), StorageError> {
     for entry in entries {
         let name = entry.name.as_str();
         let index_of = [".index", ".timeindex", ".txnindex"].iter().find_map(|suffix| base_offset_of(name, suffix));
-        if let Some(offset) = index_of
-            && segments.first_key_value().is_some_and(|(first, _)| offset < *first)
-            && offset < recovery_point
-            && !is_there(format!("{offset:020}.log.deleted"))
-        {
-            let path = Segment::log_path(storage, offset);
-            let reason = "the file is missing, but its index exists".to_owned();
-            return Err(LogError::CorruptBelowRecoveryPoint { path, position: 0, offset, recovery_point, reason });
-        }
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));
         if (orphan || left_over) && is_replica_file(entry) {
             remove_if_exists(&*storage.fs, &storage.directory.join(name))?;
         }
     }
-    Ok(segments)
+    Ok(())
 }
 
 /// Checks the symbolic links among a log's files. Fails on a dangling link, which recovery would mistake for a corrupt

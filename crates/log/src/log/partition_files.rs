@@ -6,12 +6,13 @@
 //! flushed data. A truncation therefore first writes `recovery-point-cap`, which caps the recovery point until the next
 //! checkpoint. The file's second entry caps the checkpointed log start offset.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use raftsman_types::{Offset, TopicId};
+use raftsman_types::{CollectMap, Offset, TopicId};
 
-use super::Log;
+use super::{Log, START_PREFIX};
 use crate::atomic_file::{TEMPORARY_SUFFIX, read_small, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_file::EPOCH_FILE_NAME;
@@ -119,6 +120,18 @@ pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     if all_digits { digits.parse().ok() } else { None }
 }
 
+/// Returns the length of each segment file, by base offset.
+pub(super) fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
+    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
+    Ok(segments_among(&entries))
+}
+
+/// Like [`segment_lengths`], from a listing of the directory.
+pub(crate) fn segments_among(entries: &[DirectoryEntry]) -> BTreeMap<Offset, u64> {
+    let files = entries.iter().filter(|entry| !entry.is_directory);
+    files.filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect_map()
+}
+
 /// Returns whether a file in a replica's directory has a name that Raftsman or Kafka uses. Cleanup checks this before
 /// it removes a file, because a symlinked replica directory may also contain unrelated files.
 pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
@@ -130,7 +143,12 @@ pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX, CORRUPT_SUFFIX];
     !entry.is_directory
         && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, PROGRESS_NAME, CAP_NAME].contains(&name)
+            || name.starts_with(START_PREFIX)
             || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))
+}
+
+pub(crate) fn corruption_mark_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {
+    storage.directory.join(format!("{base_offset:020}{CORRUPT_SUFFIX}"))
 }
 
 pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {

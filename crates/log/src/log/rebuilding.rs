@@ -47,6 +47,7 @@ impl Log {
     pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
+        restored += usize::from(self.restore_start_marker()?);
         // Rebuild at most one snapshot per call: a log from Kafka may lack many snapshots, and each
         // costs a read of its segment.
         let mut may_rebuild_snapshot = true;

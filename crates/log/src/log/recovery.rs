@@ -5,7 +5,7 @@ use raftsman_records::BATCH_HEADER_BYTES;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::epoch_comparison::{EpochComparison, agrees_at};
-use super::partition_files::{has_snapshot, read_snapshot};
+use super::replaced_segments::replaced_by;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
@@ -45,6 +45,10 @@ pub(super) struct SegmentLoader<'a> {
     /// The recovery point as stored in the log directory's checkpoint file. `recovery_point` may be lower, because the
     /// log's own `recovery-point-cap` file limits it.
     pub(super) checkpointed: Offset,
+    /// Recovery never truncates below this offset. It exceeds `recovery_point` if the checkpoint is missing or stale.
+    pub(super) flushed_end: Offset,
+    /// Whether Kafka's compaction may have left offset gaps between the segments.
+    pub(super) allows_gaps: bool,
     pub(super) now: WallTime,
     /// A progress callback, which receives the number of bytes checked since its last call.
     pub(super) checked: &'a dyn Fn(u64),
@@ -144,7 +148,7 @@ impl SegmentLoader<'_> {
                 break;
             }
         }
-        if loaded.log_end_offset < self.recovery_point {
+        if loaded.log_end_offset < self.flushed_end {
             return Err(self.corruption(&loaded, "the log ends here".to_owned()));
         }
         self.reject_wrong_epoch(&loaded)?;
@@ -153,26 +157,6 @@ impl SegmentLoader<'_> {
             self.remove_later_segments(&mut loaded, &rest)?;
         }
         Ok(loaded)
-    }
-
-    /// Returns whether the segment at `base_offset` continues the loaded segments: it must start where they end, or
-    /// after a gap that compaction explains. If not, the caller removes the segment, and usually all later segments
-    /// too. Returns an error if that would remove flushed data.
-    fn continues(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, LogError> {
-        let end = loaded.log_end_offset;
-        if base_offset == end || (base_offset > end && self.gap_is_from_compaction(loaded, base_offset)?) {
-            return Ok(true);
-        }
-        if end.min(base_offset) < self.recovery_point {
-            return Err(self.corruption(loaded, format!("the next segment starts at offset {base_offset} instead")));
-        }
-        Ok(false)
-    }
-
-    /// Returns whether flushed batches are missing between the loaded segments and the one at `base_offset`.
-    fn lacks_end(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
-        let end = loaded.log_end_offset;
-        Ok(end < base_offset.min(self.recovery_point) && !self.gap_is_from_compaction(loaded, base_offset)?)
     }
 
     /// Loads a corrupt segment that ends at `end`, without changing its file.
@@ -195,27 +179,6 @@ impl SegmentLoader<'_> {
         loaded.log_end_offset = end;
         loaded.segments.push(segment);
         Ok(())
-    }
-
-    /// Returns whether compaction, rather than data loss, may explain the offset gap between the newest loaded segment
-    /// and the segment at `base_offset`. Only Kafka's compaction leaves gaps between segments, so Kafka must have
-    /// written this part of the log. A producer snapshot that lacks Raftsman's trailer (`seal`) shows that it did.
-    fn gap_is_from_compaction(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
-        if let Some(snapshot) = read_snapshot(self.storage, base_offset)? {
-            return Ok(snapshot.seal.is_none());
-        }
-        // The snapshot exists but is unreadable. Above the recovery point, that suggests a power failure. Assume that
-        // the same failure lost the end of the previous segment, so the gap is not from compaction.
-        if base_offset > self.recovery_point && has_snapshot(self.storage, base_offset)? {
-            return Ok(false);
-        }
-        match loaded.segments.last() {
-            // An empty segment before the gap may be one that Kafka's cleaner emptied and kept. But it may also be a
-            // segment of Raftsman's that lost its records in a crash. So blame compaction only after a clean shutdown.
-            Some(last) if last.size == 0 => Ok(self.clean_shutdown),
-            Some(last) => last.shows_compaction(self.storage),
-            None => Ok(false),
-        }
     }
 
     /// Loads one segment. Returns false if it had to be truncated.
@@ -256,6 +219,8 @@ impl SegmentLoader<'_> {
             epochs: match (self.epochs, loaded.segments.last()) {
                 // Do not trust `leader-epoch-checkpoint` if the previous segment's last batch already contradicts it.
                 (Some(epochs), Some(last)) if !agrees_at(self.storage, epochs, last, base_offset - 1)? => None,
+                // If that batch is lost, nothing shows whether the file is current.
+                (_, Some(last)) if last.is_incomplete => None,
                 (epochs, _) => epochs,
             },
         })
@@ -304,8 +269,10 @@ impl SegmentLoader<'_> {
         loaded.recovery.rebuilt_indexes += 1;
         loaded.log_end_offset = next_offset;
         // If the next segment begins right after this segment's last valid batch, no record is missing. Invalid bytes
-        // after that batch are then harmless.
-        let whole = problem.is_none() || next_base == Some(next_offset);
+        // after that batch are then harmless, unless compaction has merged the next segment into this one.
+        let whole = problem.is_none()
+            || (next_base == Some(next_offset)
+                && (next_offset >= self.flushed_end || replaced_by(self.storage, base_offset)?.is_empty()));
         if let Some(problem) = problem {
             reject_legacy_format(self.storage, &segment.path(self.storage), position)?;
             let path = segment.path(self.storage);
@@ -346,8 +313,8 @@ impl SegmentLoader<'_> {
         offset: Offset,
         next_base: Option<Offset>,
     ) -> Result<Option<Offset>, StorageError> {
-        if offset < self.recovery_point {
-            return Ok(Some(self.recovery_point));
+        if offset < self.flushed_end {
+            return Ok(Some(self.flushed_end));
         }
         if !self.keeping.written_batches {
             return Ok(None);
@@ -457,21 +424,20 @@ impl SegmentLoader<'_> {
             tracing::error!(segment = %suspect.segment.display(), offset, "a batch has a wrong leader epoch");
             return Ok(());
         }
-        let reason = "the log never had its leader epoch at this offset, according to leader-epoch-checkpoint; \
-                      remove that file only if you know that the batch is correct"
-            .to_owned();
+        let reason =
+            "the log never had its leader epoch at this offset, according to leader-epoch-checkpoint".to_owned();
         let path = suspect.segment.clone();
         let position = suspect.position;
         Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason })
     }
 
-    fn corruption(&self, loaded: &LoadedSegments, reason: String) -> LogError {
+    pub(super) fn corruption(&self, loaded: &LoadedSegments, reason: String) -> LogError {
         let (path, position) = match loaded.segments.last() {
             Some(last) => (last.path(self.storage), last.size),
             None => (self.storage.directory.to_path_buf(), 0),
         };
         let offset = loaded.log_end_offset;
-        let recovery_point = self.recovery_point;
+        let recovery_point = self.flushed_end;
         LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason }
     }
 }

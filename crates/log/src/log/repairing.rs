@@ -8,11 +8,13 @@ use raftsman_records::BatchHeader;
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{CORRUPT_SUFFIX, base_offset_of, list_snapshots, read_snapshot};
+use super::partition_files::{CORRUPT_SUFFIX, base_offset_of, list_snapshots, read_snapshot, remove_snapshot};
 use crate::atomic_file::{parent, remove_if_exists};
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::{DirectoryEntry, OpenMode};
-use crate::repair::{CopiedRange, KnownTransactions, RepairTarget, RepairedSegment, SegmentRepair, copy_range};
+use crate::repair::{
+    CopiedRange, KnownTransactions, RepairTarget, RepairedSegment, SegmentRepair, copy_range, temporary_path,
+};
 use crate::segment::Segment;
 
 impl Log {
@@ -75,7 +77,8 @@ impl Log {
             log_start_offset: self.log_start_offset,
             is_compacted: self.may_be_compacted(),
             is_incomplete: segment.is_incomplete,
-            is_before_gap: segment.is_before_gap || end - base_offset > i64::from(i32::MAX),
+            is_before_gap: segment.is_before_gap || (!segment.is_incomplete && end - base_offset > i64::from(i32::MAX)),
+            max_segment_bytes: self.config.segment_bytes.max(segment.size).min(i32::MAX as u64),
             index_interval_bytes: self.config.index_interval_bytes,
             epochs: self.epochs.clone(),
             transactions,
@@ -84,11 +87,12 @@ impl Log {
 
     fn known_transactions(&self, segment: Range<Offset>) -> Result<KnownTransactions, StorageError> {
         let at_start = read_snapshot(&self.storage, segment.start)?.map(|it| it.producers.active()).unwrap_or_default();
-        match self.aborted_transactions(segment.start, segment.end) {
-            Ok(aborted) => {
+        match self.find_aborted_transactions(&self.storage, segment.start, segment.end) {
+            Ok(mut aborted) => {
+                aborted.extend(self.presumed_aborts(segment));
                 Ok(KnownTransactions { at_start, at_end: self.producers.active(), aborted, is_incomplete: false })
             }
-            Err(ReadError::Storage(error)) if !error.is_corruption() => Err(error),
+            Err(error) if !error.is_corruption() => Err(error),
             Err(_) => Ok(KnownTransactions { is_incomplete: true, ..KnownTransactions::default() }),
         }
     }
@@ -111,7 +115,7 @@ impl Log {
         is_unchanged.then_some(index)
     }
 
-    /// Replaces a corrupt segment, durably and with one rename. Returns false if the segment has
+    /// Replaces a corrupt segment, durably. Returns false if the segment has
     /// changed since the repair began.
     ///
     /// # Errors
@@ -119,7 +123,6 @@ impl Log {
     pub fn swap_repaired(&mut self, repair: &SegmentRepair, mut repaired: RepairedSegment) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(index) = self.index_of(repair) else { return Ok(false) };
-        let Some(segment) = repaired.segment.take() else { return Ok(false) };
         self.storage.reserve_files()?;
         self.forget_journalled(repair.target.offsets.end)?;
         if !repair.restores_original() {
@@ -128,8 +131,8 @@ impl Log {
             self.take_offline_unless_transient(forgotten)?;
             self.harmless_gaps.exclude_below(repair.target.offsets.end);
         }
-        let rebuilds = repair.target.is_incomplete || !repair.restores_original();
-        let swapped = self.replace_segment(index, segment, &repaired.path, rebuilds);
+        let rebuilds = repair.target.is_incomplete || !repair.restores_original() || repaired.segments.len() > 1;
+        let swapped = self.replace_segment(index, std::mem::take(&mut repaired.segments), rebuilds);
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
         Ok(true)
@@ -138,26 +141,38 @@ impl Log {
     fn replace_segment(
         &mut self,
         index: usize,
-        mut segment: Segment,
-        written: &Path,
+        mut segments: Vec<Segment>,
         rebuilds_transactions: bool,
     ) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         // Invalidate running flushes and compactions, because they refer to the old file.
         self.generation += 1;
-        // Remove the indexes first, so that after a crash they are rebuilt for whichever segment file is in place.
-        let [offset_index, time_index, _] = segment.index_paths(&storage);
+        let end = self.segments[index + 1].base_offset;
+        let old = &mut self.segments[index];
+        // Remove what is derived from the batches first, so that after a crash it is rebuilt for whichever segment files
+        // are in place.
+        let [offset_index, time_index, _] = old.index_paths(&storage);
         [offset_index, time_index].iter().try_for_each(|path| remove_if_exists(&*storage.fs, path))?;
+        if rebuilds_transactions && !old.is_before_gap {
+            let mut ends = segments.iter().skip(1).map(|segment| segment.base_offset).chain([end]);
+            ends.try_for_each(|offset| remove_snapshot(&storage, offset))?;
+        }
         storage.sync_directory()?;
-        storage.fs.rename(written, &segment.path(&storage)).context("rename", written)?;
-        storage.sync_directory()?;
-        segment.transactions = std::mem::take(&mut self.segments[index].transactions);
-        segment.is_before_gap = self.segments[index].is_before_gap;
-        self.segments[index] = segment;
-        self.segments[index].seal(&storage, true)?;
+        // Rename the newest segment first. A crash then leaves the corrupt segment with fewer missing offsets.
+        for segment in segments.iter_mut().rev() {
+            let written = temporary_path(&storage, segment.base_offset);
+            storage.fs.rename(&written, &segment.path(&storage)).context("rename", &written)?;
+            storage.sync_directory()?;
+            segment.is_before_gap = std::mem::take(&mut old.is_before_gap);
+            match rebuilds_transactions {
+                true => segment.discard_transaction_index(&storage)?,
+                false => segment.transactions = std::mem::take(&mut old.transactions),
+            }
+            segment.seal(&storage, true)?;
+        }
+        self.segments.splice(index..=index, segments);
         self.names_changed += 1;
         if rebuilds_transactions {
-            self.segments[index].discard_transaction_index(&storage)?;
             self.restore_producers(list_snapshots(&storage)?)?;
         }
         Ok(())

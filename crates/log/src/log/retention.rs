@@ -1,3 +1,4 @@
+use raftsman_records::BATCH_HEADER_BYTES;
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
@@ -137,7 +138,9 @@ impl Log {
             if next_base > upto || (is_active && segment.size == 0) {
                 break;
             }
-            let too_old = self.is_too_old(segment, now)?;
+            // A segment whose records are lost or skipped has no age of its own, so it expires with the next one.
+            let next = self.segments.get(i + 1).filter(|_| segment.size <= BATCH_HEADER_BYTES as u64);
+            let too_old = self.is_too_old(next.unwrap_or(segment), now)?;
             // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the remaining segments still
             // reach that size.
             let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64;
@@ -184,6 +187,7 @@ impl Log {
     /// below the log start offset. Segments that cannot be removed for lack of disk space stay for
     /// the next call.
     pub(super) fn remove_segments_below_start(&mut self, now: WallTime) -> Result<(), StorageError> {
+        self.record_start(self.log_start_offset)?;
         let below = self.segments[1..].partition_point(|next| next.base_offset <= self.log_start_offset);
         let mut removed = 0;
         let outcome = (0..below.min(SEGMENTS_PER_STEP)).try_for_each(|i| {

@@ -44,6 +44,7 @@ impl Log {
     /// An I/O error, or an index file that was corrupted after the log was opened.
     pub fn aborted_transactions(&self, from: Offset, upto: Offset) -> Result<Vec<AbortedTransaction>, ReadError> {
         self.check_online()?;
+        self.check_decided(from..upto)?;
         Ok(self.find_aborted_transactions(&self.storage, from, upto)?)
     }
 
@@ -58,10 +59,11 @@ impl Log {
         upto: Offset,
     ) -> Result<Result<Vec<AbortedTransaction>, ColdRead>, ReadError> {
         self.check_online()?;
+        self.check_decided(from..upto)?;
         Ok(self.storage.without_waiting(|storage| self.find_aborted_transactions(storage, from, upto))?)
     }
 
-    fn find_aborted_transactions(
+    pub(super) fn find_aborted_transactions(
         &self,
         storage: &LogStorage,
         from: Offset,
@@ -230,54 +232,45 @@ impl Log {
         Ok(())
     }
 
-    /// Marks the transaction indexes that must be rebuilt. The producer snapshot at a segment's end has a checksum of
-    /// the segment's index, and a mismatch causes a rebuild. So does a missing snapshot, if the segment ends at the
-    /// recovery point: a power failure right after the roll may have lost both the snapshot and the index.
-    fn check_transaction_indexes(&mut self) -> Result<(), StorageError> {
-        let count = self.segments.len();
-        for i in 0..count {
-            let end = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
-            let segment = &mut self.segments[i];
-            if segment.needs_transaction_index || segment.transactions.pending() > 0 || segment.size == 0 {
-                continue;
-            }
-            let snapshot = read_snapshot(&self.storage, end)?;
-            let is_lost = snapshot.is_none() && end == self.checkpointed_recovery_point && i + 1 < count;
-            let expected = snapshot.and_then(|snapshot| snapshot.seal);
-            let is_wrong = match expected {
-                Some(expected) => segment.transactions.seal(&self.storage, segment.base_offset)? != expected,
-                None => is_lost,
-            };
-            if is_wrong {
-                tracing::warn!(segment = %segment.path(&self.storage).display(), "rebuilding an index of aborted transactions that does not match its snapshot");
-                segment.discard_transaction_index(&self.storage)?;
-            }
-        }
-        Ok(())
-    }
-
     /// Replays the batches at or after offset `from` to update the producer state.
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
+        let mut has_missed_batches = false;
         for i in 0..self.segments.len() {
             // Recovery sets `is_without_producers` if it found no batch with a producer id, so the segment needs no
             // replay. Clear the flag now, because a later append may add such a batch.
             let is_without_producers = std::mem::take(&mut self.segments[i].is_without_producers);
-            if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
+            let is_empty = self.segments[i].size == 0 && !self.segments[i].is_incomplete;
+            if is_empty || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
             }
             let aborted = match is_without_producers || from >= self.log_end_offset {
                 true => Vec::new(),
-                false => self.replay_segment(i, from)?,
+                false => match self.replay_segment(i, from) {
+                    // The file was removed while the log was open.
+                    Err(error) if error.is_not_found() => {
+                        self.segments[i].is_incomplete = true;
+                        Vec::new()
+                    }
+                    replayed => replayed?,
+                },
             };
-            if std::mem::take(&mut self.segments[i].needs_transaction_index) {
+            if self.segments[i].is_incomplete {
+                has_missed_batches = true;
+                self.pass_incomplete_segment(i, aborted)?;
+            } else if std::mem::take(&mut self.segments[i].needs_transaction_index) {
                 self.segments[i].transactions = TransactionIndex::of(aborted);
                 match bases.get(i + 1) {
-                    Some(end) => self.seal_found_transactions(i, *end)?,
+                    Some(end) => {
+                        self.check_index_after(i)?;
+                        self.seal_found_transactions(i, *end)?;
+                    }
                     // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
                     // index, so remove it. Closing the log writes a new one.
                     None => remove_snapshot(&self.storage, self.log_end_offset)?,
                 }
+            } else if has_missed_batches {
+                has_missed_batches = !self.adopt_snapshot_after(i)?;
             }
         }
         Ok(())

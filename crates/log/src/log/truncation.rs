@@ -146,6 +146,7 @@ impl Log {
                 .map_err(|error| unreadable(error.into(), segment, &storage))?
                 .min(offset),
         };
+        self.record_start(self.log_start_offset.min(new_end))?;
         self.forget_past(new_end, new_end)?;
         let removed_any = self.remove_newest(i + 1)?;
         let interval = self.config.index_interval_bytes;
@@ -233,6 +234,7 @@ impl Log {
             storage.sync_directory()?;
             self.cap_checkpoints(0, start_offset)?;
         }
+        self.record_start(start_offset)?;
         self.segments.push(Segment::create(&storage, start_offset, self.last_flush, &self.config)?);
         storage.sync_directory()?;
         self.names_synced = self.names_changed;
@@ -243,6 +245,7 @@ impl Log {
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();
+        self.undecided.clear();
         if self.epochs.clear() {
             self.epoch_version += 1;
         }

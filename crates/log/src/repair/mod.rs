@@ -21,3 +21,4 @@ pub(crate) use skipping::KnownTransactions;
 pub(crate) use torn::written_end;
 pub use writing::RepairedSegment;
 pub(crate) use writing::copy_range;
+pub(crate) use writing::temporary_path;

@@ -12,7 +12,7 @@ use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::fs::OpenMode;
-use crate::log::CORRUPT_SUFFIX;
+use crate::log::corruption_mark_path;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -39,6 +39,8 @@ pub(crate) struct RepairTarget {
     /// Whether the log is known to skip offsets between this segment's last batch and the next segment. If so, the
     /// repair does not treat those offsets as lost data.
     pub(crate) is_before_gap: bool,
+    /// The size at which fetched batches continue in a new segment.
+    pub(crate) max_segment_bytes: u64,
     pub(crate) index_interval_bytes: u64,
     pub(crate) epochs: EpochCache,
     pub(crate) transactions: KnownTransactions,
@@ -57,6 +59,15 @@ pub(super) enum Content {
 pub(super) struct Part {
     pub(super) offsets: Range<Offset>,
     pub(super) content: Content,
+}
+
+impl Part {
+    pub(super) fn size(&self) -> u64 {
+        match &self.content {
+            Content::Intact(bytes) | Content::Fetched(bytes) => bytes.end - bytes.start,
+            Content::Missing => 0,
+        }
+    }
 }
 
 /// The repair of one sealed segment. First call [`scan`](Self::scan). Then call [`fill`](Self::fill) until
@@ -84,11 +95,7 @@ impl SegmentRepair {
 
     /// Returns the size of the repaired segment so far: the total size of the intact and the fetched batches.
     pub fn size(&self) -> u64 {
-        let size = |part: &Part| match &part.content {
-            Content::Intact(bytes) | Content::Fetched(bytes) => bytes.end - bytes.start,
-            Content::Missing => 0,
-        };
-        self.parts.iter().map(size).sum()
+        self.parts.iter().map(Part::size).sum()
     }
 
     /// Reads the whole segment. Returns whether it needs a repair.
@@ -143,7 +150,7 @@ impl SegmentRepair {
     /// know that the segment is corrupt, so that the segment is reported for repair again.
     pub(crate) fn mark(&self, is_corrupt: bool) {
         let storage = &self.target.storage;
-        let path = storage.directory.join(format!("{:020}{CORRUPT_SUFFIX}", self.base_offset()));
+        let path = corruption_mark_path(storage, self.base_offset());
         let marked = match is_corrupt {
             true => {
                 storage.fs.open(&path, OpenMode::Create).context("create", &path).and_then(|_| storage.sync_directory())

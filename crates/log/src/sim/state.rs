@@ -138,6 +138,8 @@ impl FileContent {
                 torn.extend_from_slice(self.durable.get(end..).unwrap_or_default());
                 self.current = torn;
             }
+            // Only newly allocated blocks read as zeros. An overwritten block keeps its old content.
+            Survival::Zeros if self.current.len() == self.durable.len() => self.current.clone_from(&self.durable),
             Survival::Zeros => self.current[dirty_from..].fill(0),
         }
         self.durable.clone_from(&self.current);

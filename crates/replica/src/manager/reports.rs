@@ -31,8 +31,8 @@ impl ReplicaManager {
                     directory = %directory.path.display(),
                     generation,
                     remembered,
-                    "the log directory is stale: it is an older copy, such as a restored snapshot; its replicas are \
-                     not eligible to lead until they have caught up"
+                    "the log directory is stale: it is an older copy, such as a restored snapshot, or its journal \
+                     was incomplete; its replicas are not eligible to lead until they have caught up"
                 );
             }
             directory.generation.begin(remembered);

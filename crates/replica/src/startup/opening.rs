@@ -140,7 +140,12 @@ impl Opening<'_> {
             topic_id: found.at.topic_id,
             config: Arc::new(self.settings.log.clone()),
             shutdown,
-            recovery_point: self.checkpoints.recovery_points.get(&found.name).copied().unwrap_or(0),
+            recovery_point: self
+                .checkpoints
+                .recovery_points
+                .get(&found.name)
+                .copied()
+                .unwrap_or(LogOpening::NO_RECOVERY_POINT),
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
             now: self.core.wall_time(),
         };

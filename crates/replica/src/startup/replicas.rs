@@ -190,10 +190,10 @@ impl OpenedDirectory {
         let properties = files.read_meta_properties()?.ok_or_else(not_formatted)?;
         let id = properties.directory_id.ok_or_else(not_formatted)?;
         let began = core.now();
-        let mark = files.take_clean_shutdown()?;
         let recovery_points = files.read_recovery_points()?;
         let found = self.readable(&files)?;
         let replayed = files.replay_journal(&found)?;
+        let mark = files.take_clean_shutdown()?;
         // After an unclean shutdown, sync the whole volume once, so that most replicas need no sync
         // of their own.
         let is_synced = mark.is_none() && files.sync_volume();

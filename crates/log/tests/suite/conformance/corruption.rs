@@ -43,7 +43,7 @@ fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     flip(&rig, &last, 6, 1);
     let error = rig.try_open(false, 60).expect_err("it is flushed");
     assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset, .. } if offset == expected), "{error}");
-    assert!(error.to_string().contains("restore this replica"), "{error}");
+    assert!(error.to_string().contains("restores the records"), "{error}");
     // After a clean shutdown the log is not scanned; reading the batch reports the corruption.
     rig.open_again(true, 60);
     assert_eq!(rig.log.log_end_offset(), 60);

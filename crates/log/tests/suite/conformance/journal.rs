@@ -1,6 +1,8 @@
 //! Tests of flushes through the journal, with a fault injected at each disk operation in turn. Flushed records must
 //! survive, and a journal replay must not restore removed records.
 
+mod defects;
+
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,6 +18,7 @@ use super::compaction::{compacted, keyed, limits, pass};
 use super::rig::{NOW, TOPIC_ID, read_all};
 
 const DATA: &str = "/data";
+const GENERATION: u64 = 7;
 const JOURNAL_BYTES: u64 = 128 << 10;
 /// Every second record has this key, so that compaction has something to remove.
 const REPEATED_KEY: &str = "repeated";
@@ -91,6 +94,7 @@ impl World {
         let fs = MemoryFs::new();
         let files = LogDirectory::open(Arc::new(fs.clone()), DATA).expect("opened");
         files.write_meta_properties(&identity()).expect("formatted");
+        files.write_generation(GENERATION).expect("written");
         let replica = |partition| Replica {
             at: TopicIdPartition { topic_id: TOPIC_ID, partition },
             log: open_log(&files, partition, 0).expect("created"),
@@ -227,6 +231,7 @@ impl World {
         fs.crash();
         let files = replay(&fs).unwrap_or_else(|error| panic!("{what}: {error}"));
         assert!(has_known_version(&fs) && journal_files(&fs).is_empty(), "{what}: the journal is left");
+        assert_eq!(files.read_generation().expect("read"), GENERATION, "{what}: an intact journal is distrusted");
         drop(files);
         fs.crash();
         let files = replay(&fs).expect("there is no journal");
@@ -351,32 +356,6 @@ fn the_mark_stays_until_the_journal_is_removed() {
     world.replicas.iter_mut().for_each(|replica| replica.log.close(NOW).expect("closed"));
     world.files.journal().remove().expect("removed");
     assert!(has_known_version(&world.fs) && journal_files(&world.fs).is_empty());
-}
-
-#[test]
-fn a_corrupt_frame_before_a_good_one_is_not_taken_for_the_end() {
-    let world = World::journalled();
-    world.fs.crash();
-    let path = journal_files(&world.fs).remove(0);
-    let position = 4096 + 70;
-    let flipped = !content(&world.fs, &path)[position];
-    let file = world.fs.open(&path, OpenMode::ReadWrite).expect("it exists");
-    file.write_all_at(&[flipped], position as u64).expect("written");
-    let error = replay(&world.fs).expect_err("it is damaged").to_string();
-    assert!(error.contains("corrupt at byte 4096") && error.matches("mv '").count() == 2, "{error}");
-    assert!(!has_known_version(&world.fs) && journal_files(&world.fs).len() == 2);
-}
-
-#[test]
-fn a_journal_is_not_replayed_where_another_program_may_have_written() {
-    let world = World::journalled();
-    world.fs.crash();
-    let file = world.fs.open(Path::new("/data/meta.properties"), OpenMode::Truncate).expect("it exists");
-    file.write_all_at(b"version=1\n", 0).expect("written");
-    let error = replay(&world.fs).expect_err("the mark is gone").to_string();
-    assert!(error.contains("append +journal to the version"), "{error}");
-    file.write_all_at(b"version=1+journal\n", 0).expect("written");
-    replay(&world.fs).expect("the remedy works");
 }
 
 #[test]

@@ -26,16 +26,16 @@ fn with_transactions() -> Rig {
 }
 
 /// Corrupts the file `name`: `how` 0 flips a bit, 1 truncates the file, and 2 removes it. In a `.txnindex`, the flipped
-/// bit is in a producer id, so the entry still parses.
+/// bit is in a producer id, so the entry still parses. An empty file is always removed.
 fn corrupt(rig: &Rig, name: &str, how: usize) {
     let mut content = rig.content(name);
     match how {
-        0 => {
+        0 if !content.is_empty() => {
             let position = if name.ends_with(".txnindex") { 9 } else { content.len() - 3 };
             content[position] ^= 1;
             rig.replace(name, &content);
         }
-        1 => rig.replace(name, &content[..content.len() / 2]),
+        1 if !content.is_empty() => rig.replace(name, &content[..content.len() / 2]),
         _ => rig.fs.remove_file(&Path::new(DIRECTORY).join(name)).expect("removed"),
     }
 }

@@ -12,11 +12,11 @@ use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, batch, marker, read_all, small_segments, stored_batch};
 
-const END: Offset = 48;
+pub const END: Offset = 48;
 const QUARANTINE: &str = "/data/quarantine";
 
 /// A closed log with four segments, and a new leader epoch within the second one.
-fn filled() -> Rig {
+pub fn filled() -> Rig {
     let mut rig = Rig::new(small_segments());
     for seed in 10..26 {
         rig.append(batch(3, seed), i32::from(seed >= 16));
@@ -39,7 +39,7 @@ fn flip(rig: &Rig, base_offset: Offset, position: usize, bits: u8) {
     file.sync_data().expect("synced");
 }
 
-fn scanned(log: &mut Log, base_offset: Offset) -> SegmentRepair {
+pub fn scanned(log: &mut Log, base_offset: Offset) -> SegmentRepair {
     let mut repair = log.begin_repair(base_offset, NOW).expect("begun").expect("the segment exists");
     assert!(repair.scan().expect("scanned"), "the corruption is found");
     repair
@@ -63,7 +63,7 @@ fn opening(rig: &Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> Log
     LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now: NOW }
 }
 
-fn open_for_repair(rig: &mut Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> Result<(), LogError> {
+pub fn open_for_repair(rig: &mut Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> Result<(), LogError> {
     opening(rig, shutdown, recovery_point).open_for_repair(&|_| (), Path::new(QUARANTINE)).map(|(log, _)| rig.log = log)
 }
 

@@ -28,12 +28,11 @@ fn many_segments_are_deleted_a_few_at_a_time() {
 
     rig.log.advance_log_start_offset(end - 2, NOW).expect("advanced");
     assert_eq!((rig.log.log_start_offset(), steps_left(&rig), rig.all().len()), (end - 2, 3, 1));
-    rig.restart();
-    rig.log.advance_log_start_offset(end - 2, NOW).expect("as its checkpoint says");
     assert!(rig.log.has_pending_deletions());
-    while rig.log.has_segments_below_start() {
-        rig.log.delete_segments_below_start(NOW).expect("deleted");
-    }
+    rig.log.delete_segments_below_start(NOW).expect("deleted");
+    assert_eq!(steps_left(&rig), 2);
+    // Opening the log completes the deletion.
+    rig.restart();
     assert_eq!((rig.file_names(".log").len(), rig.all().len()), (1, 1));
 }
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
-use raftsman_log::{Log, LogConfig, LogError, ReadError};
+use raftsman_log::{AppendError, Log, LogConfig, LogError, LogOpening, PreviousShutdown, ReadError};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
 use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicPartition};
 
@@ -32,6 +32,14 @@ pub struct Opened {
 
 /// Opens the directory and its log in the same order as a broker.
 pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
+    open_with(files, config, |opening| Ok(opening.open(&|_| ())?.0))
+}
+
+pub fn open_with(
+    files: &Files,
+    config: &LogConfig,
+    open_log: fn(LogOpening) -> Result<Log, LogError>,
+) -> Result<Opened, String> {
     let fs = files::write(files);
     let shared: Arc<dyn FileSystem> = Arc::new(fs.clone());
     let text = |error: DirectoryError| error.to_string();
@@ -45,7 +53,7 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
     let at = TopicPartition { topic: TOPIC.into(), partition: 0 };
     let recovery_points = directory.read_recovery_points().map_err(text)?;
     let starts = directory.read_log_start_offsets().map_err(text)?;
-    directory.read_high_watermarks().map_err(text)?;
+    let high_watermark = directory.read_high_watermarks().map_err(text)?.get(&at).copied().unwrap_or(0);
     let compacted = directory.read_compacted_offsets().map_err(text)?;
     let found = directory.partitions().map_err(text)?;
     let replica = found.into_iter().find(|replica| replica.topic == TOPIC);
@@ -55,14 +63,27 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
     let path = directory.partition_path(TOPIC, 0);
     // Open the replica even if it has no topic id, as a broker does when the metadata assigns it the partition.
     let (id, clean, recovery_point) = match replica.and_then(|replica| replica.topic_id) {
-        Some(id) => (id, clean, recovery_points.get(&at).copied().unwrap_or(0)),
+        Some(id) => (id, clean, recovery_points.get(&at).copied().unwrap_or(LogOpening::NO_RECOVERY_POINT)),
         None => (TOPIC_ID, false, 0),
     };
     if id != TOPIC_ID {
         return Err(format!("{ROOT}/{TOPIC}-0/partition.metadata names another topic; remedy: it is renamed"));
     }
     let text = |error: LogError| error.to_string();
-    let (mut log, _) = Log::open(shared, path, id, config.clone(), clean, recovery_point, NOW).map_err(text)?;
+    let shutdown = if clean { PreviousShutdown::Clean } else { PreviousShutdown::Unclean };
+    let config = Arc::new(config.clone());
+    let opening = LogOpening {
+        fs: shared,
+        directory: path,
+        topic_id: id,
+        config,
+        shutdown,
+        recovery_point,
+        high_watermark,
+        now: NOW,
+    };
+    let mut log = open_log(opening).map_err(text)?;
+    log.flush(NOW).map_err(text)?;
     log.restore_compacted_upto(compacted.get(&at).copied().unwrap_or(0));
     if let Some(start) = starts.get(&at) {
         log.advance_log_start_offset((*start).min(log.log_end_offset()), NOW).map_err(text)?;
@@ -182,10 +203,8 @@ pub fn judge(world: &World, corrupt: &Files) -> Result<Verdict, String> {
 }
 
 fn judge_rejection(case: &Case<'_>, rejection: &str) -> Result<(), String> {
-    let may_reject = [".log", "checkpoint", "meta.properties", "partition.metadata"];
-    let not = ["leader-epoch-checkpoint", "cleaner-offset-checkpoint"];
-    let path_may =
-        |path: &String| may_reject.iter().any(|part| path.contains(part)) && !not.iter().any(|n| path.contains(n));
+    let may_reject = [".log", "meta.properties", "partition.metadata"];
+    let path_may = |path: &String| may_reject.iter().any(|part| path.contains(part));
     // Opening may also fail if one batch in the active segment contradicts `leader-epoch-checkpoint`, because the log
     // cannot tell whether the batch or the file is wrong.
     let of_epochs = case.touches("leader-epoch") && rejection.contains("the log never had its leader epoch");
@@ -205,12 +224,12 @@ fn judge_opened(case: &Case<'_>, opened: &mut Opened) -> Result<(), String> {
     if log.log_end_offset() < opened.recovery_point.min(world.recovery_point) {
         return Err(format!("flushed up to {} but it ends at {}", world.recovery_point, log.log_end_offset()));
     }
-    let start_is_known = !case.touches("log-start-offset") && !case.touches("partition.metadata");
+    let start_is_known = !case.touches("log-start-offset") || !case.touches("raftsman-start");
     if !case.harms_log() {
         if log.log_end_offset() != truth.end {
             return Err(format!("it ends at {} instead of {}", log.log_end_offset(), truth.end));
         }
-        if start_is_known && log.log_start_offset() != truth.start && !case.touches("checkpoint") {
+        if start_is_known && log.log_start_offset() != truth.start {
             return Err(format!("it starts at {} instead of {}", log.log_start_offset(), truth.start));
         }
     }
@@ -237,10 +256,7 @@ fn judge_batches(case: &Case<'_>, log: &Log) -> Result<(), String> {
     for batch in case.world.truth.batches.values().filter(|batch| batch.header().record_count > 0) {
         let (base, last) = (batch.base_offset(), batch.last_offset());
         if last < log.log_start_offset() {
-            if case.harms_log() && !case.touches("log-start-offset") {
-                return Err(format!("batch {base} is below the log's start {}", log.log_start_offset()));
-            }
-            continue;
+            return Err(format!("batch {base} is below the log's start {}", log.log_start_offset()));
         }
         let is_flushed = last < case.world.recovery_point;
         let may_be_cut = base >= first_harm && !is_flushed;
@@ -348,7 +364,7 @@ fn judge_responses(case: &Case<'_>, log: &Log) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that a producer that retries its last batch gets the batch's original offsets.
+/// Checks that a producer that retries its last batch gets the batch's original offsets, unless a marker follows it.
 fn judge_producers(case: &Case<'_>, log: &mut Log) -> Result<(), String> {
     let truth = &case.world.truth;
     if log.producer_count() != truth.producers {
@@ -361,7 +377,13 @@ fn judge_producers(case: &Case<'_>, log: &mut Log) -> Result<(), String> {
     for (id, batch) in last {
         let again = log.append_as_leader(batch.bytes().clone(), LeaderEpoch(9), NOW);
         let duplicate = again.as_ref().ok().and_then(|info| info.duplicate_of);
-        if duplicate != Some((batch.base_offset(), batch.last_offset())) {
+        let has_ended =
+            truth.batches.range(batch.base_offset()..).any(|(_, it)| it.is_control() && it.header().producer_id == id);
+        let is_correct = match has_ended {
+            true => matches!(again, Err(AppendError::ReusedSequence { .. })),
+            false => duplicate == Some((batch.base_offset(), batch.last_offset())),
+        };
+        if !is_correct {
             return Err(format!("producer {id} repeats batch {}: {again:?}", batch.base_offset()));
         }
     }

@@ -6,6 +6,7 @@
 //! older version, and has every bit flipped. Corruptions at a position are tried at each field boundary. By default the
 //! test runs a sample of these cases. Set `RAFTSMAN_DAMAGE_STATES` to a sample size, or to `all`.
 
+mod combinations;
 mod files;
 mod harm;
 mod judge;

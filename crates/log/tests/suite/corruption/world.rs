@@ -85,6 +85,19 @@ impl World {
         worlds
     }
 
+    /// Logs with many segments and with transactions that span them.
+    pub fn transactional() -> Vec<World> {
+        let small = LogConfig { segment_bytes: 400, ..kept() };
+        let expiring = LogConfig { segment_bytes: 400, delete_retention_ms: 0, ..compacted() };
+        let of_end = |end| {
+            [
+                World::build("transactions", small.clone(), end, write_transactions),
+                World::build("compacted transactions", expiring.clone(), end, write_transactions),
+            ]
+        };
+        [End::Stopped, End::Killed].into_iter().flat_map(of_end).collect()
+    }
+
     fn build(name: &str, config: LogConfig, end: End, script: fn(&mut Writer) -> Files) -> World {
         let mut writer = Writer::new(&config);
         let older = script(&mut writer);
@@ -211,6 +224,34 @@ fn write_kept(writer: &mut Writer) -> Files {
     writer.ends(43, false, 4);
     writer.of_producer(41, 6, 1, true, 5);
     writer.plain(Compression::None, 2, 5);
+    older
+}
+
+/// Writes overlapping transactions, and then compacts the log or deletes its first segments. Returns the files from
+/// before that.
+fn write_transactions(writer: &mut Writer) -> Files {
+    let mut older = Files::new();
+    for round in 0..9 {
+        let epoch = round / 3;
+        writer.of_producer(41, 2 * round, 1, true, epoch);
+        writer.of_producer(42, 2 * round, 2, true, epoch);
+        writer.plain(Compression::None, 2, epoch);
+        // A unique key outlasts compaction.
+        let builder = BatchBuilder::new(Compression::None).producer(ProducerId(41), ProducerEpoch(0), 2 * round + 1);
+        let mut builder = builder.transactional(true);
+        builder.append(writer.time(), Some(&round.to_be_bytes()), Some(b"unique"), &[]);
+        writer.append(builder.build(0, LeaderEpoch(-1)), epoch);
+        writer.ends(42, round % 3 == 0, epoch);
+        writer.ends(41, round % 2 == 1, epoch);
+        writer.checkpoint();
+        if round == 4 {
+            older = files::read(&writer.fs);
+        } else if round >= 5 && writer.log.config().compact {
+            compact(&mut writer.log).expect("compacted");
+        } else if round == 5 {
+            writer.log.advance_log_start_offset(18, NOW).expect("advanced");
+        }
+    }
     older
 }
 
