@@ -84,6 +84,7 @@ struct Finding {
     obstacle: Option<Obstacle>,
     retry_at: MonotonicTime,
     backoff: Duration,
+    failed_attempts: u32,
 }
 
 #[derive(Default)]
@@ -116,6 +117,7 @@ impl Findings {
             obstacle: None,
             retry_at: MonotonicTime::default(),
             backoff: MIN_RETRY_BACKOFF,
+            failed_attempts: 0,
         };
         open.insert(key, finding);
         self.wake.notify_one();
@@ -144,10 +146,15 @@ impl Findings {
     pub fn postpone(&self, key: SegmentKey, obstacle: Obstacle, now: MonotonicTime) -> Option<Corruption> {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;
+        finding.failed_attempts += 1;
         finding.retry_at = now + finding.backoff;
         let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { MAX_RETRY_BACKOFF };
         finding.backoff = limit.min(2 * finding.backoff);
         (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
+    }
+
+    pub fn failed_attempts(&self, key: SegmentKey) -> u32 {
+        self.open.lock().get(&key).map_or(0, |finding| finding.failed_attempts)
     }
 
     pub fn remove(&self, key: SegmentKey) {

@@ -210,6 +210,10 @@ impl Partition {
             CompactionError::Storage(error) => self.directory().fail(&self.core, error),
             CompactionError::Stopped(_) | CompactionError::Superseded => {
                 tracing::debug!(partition = %self.name(), "the compaction was stopped");
+                // A compaction cannot tell a lost file from one that the log has deleted meanwhile.
+                if matches!(error, CompactionError::Superseded) {
+                    self.report_missing_segments();
+                }
             }
         }
     }

@@ -27,6 +27,22 @@ impl Partition {
         }
     }
 
+    /// Reports the sealed segments whose files are missing. Locks the replica for one segment at a time.
+    pub(super) fn report_missing_segments(&self) {
+        let check_previous = |log: &mut Log, end: Offset| {
+            let base_offset = log.segment_of(end - 1)?;
+            let path = log.directory().join(format!("{base_offset:020}.log"));
+            if self.directory().files.file_system().exists(&path).is_ok_and(|exists| !exists) {
+                self.report_corruption(base_offset, &format!("{} is missing", path.display()));
+            }
+            Some(base_offset)
+        };
+        let mut next = self.with_open_log(|log| log.segment_of(log.log_end_offset() - 1));
+        while let Some(end) = next.flatten() {
+            next = self.with_open_log(|log| check_previous(log, end));
+        }
+    }
+
     /// Runs `work` on the locked log, unless the replica is closed or offline.
     pub fn with_open_log<T>(&self, work: impl FnOnce(&mut Log) -> T) -> Option<T> {
         let mut state = self.state.lock();

@@ -17,6 +17,10 @@ use crate::ReplicaManager;
 use crate::corruption::{Obstacle, SegmentKey};
 use crate::partition::Partition;
 
+/// How many attempts, or about five minutes, a leader waits for an intact successor before it uses batches that were
+/// compacted differently. The other replicas may be gone, or unable to catch up until the leader is repaired.
+const MAX_SUCCESSOR_ATTEMPTS: u32 = 35;
+
 type SharedRepair = Arc<Mutex<SegmentRepair>>;
 
 pub(super) struct Attempt<'a> {
@@ -69,6 +73,9 @@ impl Attempt<'_> {
                 return Ok(Vec::new());
             }
         }
+        if missing.is_empty() && !restores_original && self.awaits_intact_leader(&target, &sources) {
+            return Err(waiting("the other copies were compacted differently, so an intact replica has to lead first"));
+        }
         let skipped = if missing.is_empty() { missing } else { self.give_up(&target, sources).await? };
         self.swap(&target).await?;
         let findings = &self.manager.inner.core.findings;
@@ -83,6 +90,15 @@ impl Attempt<'_> {
             tracing::warn!(partition = %name, "the only intact copy of the repaired batches was compacted differently, so deleted keys may reappear");
         }
         Ok(skipped)
+    }
+
+    /// Whether to wait until this replica can be copied from an intact leader. Batches that were compacted differently
+    /// are the last resort, because they can bring deleted keys back.
+    fn awaits_intact_leader(&self, target: &Target, sources: &Sources) -> bool {
+        let core = &self.manager.inner.core;
+        let is_overdue =
+            target.state.leader == Some(core.me()) && core.findings.failed_attempts(self.key) >= MAX_SUCCESSOR_ATTEMPTS;
+        (!sources.intact.is_empty() || sources.unavailable.is_some()) && !is_overdue
     }
 
     /// Scans the segment, or reuses an earlier attempt's scan. Returns the repair target, or `None`
@@ -158,7 +174,7 @@ impl Attempt<'_> {
             // leader transfers its leadership only to an intact peer, and a follower copies the whole log only from an
             // intact leader.
             let may_succeed = state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over;
-            let may_replace = state.leader == Some(id) && !target.repair.lock().restores_original();
+            let may_replace = !target.repair.lock().restores_original();
             if wanted.is_empty() && (may_succeed || may_replace) {
                 wanted.push(0..0);
             }

@@ -283,9 +283,9 @@ fn a_disk_that_keeps_corrupting_segments_goes_offline() {
     await_condition("the directory is offline", || cluster.manager(2).offline_directories() == 1);
 }
 
-#[test]
-fn a_replica_is_copied_again_if_the_leader_has_compacted_the_range_differently() {
-    let cluster = Cluster::configured(2, 1, |config| {
+/// Like [`filled`], but all records have the same key.
+fn filled_with_one_key(brokers: i32) -> Cluster {
+    let cluster = Cluster::configured(brokers, 1, |config| {
         (config.checkpoint_interval, config.cleaner.backoff) = (Duration::from_millis(20), Duration::from_millis(20));
     });
     set(&cluster, "internal.segment.bytes", "1100");
@@ -296,6 +296,39 @@ fn a_replica_is_copied_again_if_the_leader_has_compacted_the_range_differently()
             cluster.manager(1).append(AT, batch.build(0, LeaderEpoch::NONE), Acks::All, AppendOrigin::Client);
         cluster.committed(1, appended.unwrap(), Duration::from_secs(20)).unwrap();
     }
+    cluster
+}
+
+#[test]
+fn compaction_reports_a_missing_segment() {
+    let cluster = filled_with_one_key(2);
+    cluster.manager(2).partition(AT).unwrap().sync_files();
+    fs::remove_file(segment(&cluster, 2, 5)).unwrap();
+    set(&cluster, "cleanup.policy", "compact");
+    await_repairs(&cluster, 2, 1);
+}
+
+#[test]
+fn a_differently_compacted_range_is_not_used_while_the_leader_is_away() {
+    let mut cluster = filled_with_one_key(3);
+    corrupt(&cluster, 2, 5);
+    let manager = cluster.manager(2).clone();
+    let paused = manager.inner.core.findings.repairs.blocking_lock();
+    set(&cluster, "cleanup.policy", "compact");
+    await_condition("broker 3 has compacted its log", || {
+        cluster.manager(3).partition(AT).unwrap().extent().unwrap().compacted_offset >= 8
+    });
+    await_status(&cluster, 2, |status| !status.findings.is_empty());
+    cluster.stop(1);
+    drop(paused);
+    await_status(&cluster, 2, |status| status.findings.iter().all(|it| it.message.contains("has to lead first")));
+    cluster.controller.elect(3, &[2, 3]);
+    assert_eq!(await_repairs(&cluster, 2, 1).quarantine.len(), 1, "the whole replica is copied again");
+}
+
+#[test]
+fn a_replica_is_copied_again_if_the_leader_has_compacted_the_range_differently() {
+    let cluster = filled_with_one_key(2);
     corrupt(&cluster, 2, 5);
     // The follower's compaction will find the corruption. Block its repair until the leader has compacted its own log.
     let paused = cluster.manager(2).inner.core.findings.repairs.blocking_lock();
