@@ -30,6 +30,8 @@ pub(crate) struct ProducerSetup {
     pub acks: Acks,
     pub idempotent: bool,
     pub keys: Keys,
+    /// Whether it pauses after a rejected batch. Otherwise it retries immediately.
+    pub backs_off: bool,
     pub max_in_flight: usize,
     pub request_timeout: Duration,
     pub delivery_timeout: Duration,
@@ -52,6 +54,7 @@ pub(crate) struct Producer {
     next_number: u64,
     queue: VecDeque<QueuedBatch>,
     last_acked: Option<SimTime>,
+    is_backing_off: bool,
 }
 
 #[derive(Debug)]
@@ -81,6 +84,7 @@ impl Producer {
             next_value: 0,
             queue: VecDeque::new(),
             last_acked: None,
+            is_backing_off: false,
         }
     }
 
@@ -115,6 +119,7 @@ impl Producer {
             ClientTimer::Work => {
                 let pause = context.env.millis(1, self.setup.max_pause_ms);
                 context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
+                self.is_backing_off = false;
                 self.expire(context);
                 if !context.faults_over || context.writes_on {
                     self.make_batch(context);
@@ -230,7 +235,7 @@ impl Producer {
             self.give_up_sent(context, |_| false);
         }
         self.at = Some(at);
-        let Some(leader) = leader else { return };
+        let Some(leader) = leader.filter(|_| !self.is_backing_off) else { return };
         if self.setup.idempotent && self.producer_id.is_none() {
             return self.ask_for_id(leader.0, context);
         }
@@ -332,6 +337,7 @@ impl Producer {
 
     fn rejected(&mut self, index: usize, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.queue[index].in_flight = None;
+        self.is_backing_off = self.setup.backs_off;
         match error {
             ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId => {
                 let lost = self.setup.acks == Acks::All;

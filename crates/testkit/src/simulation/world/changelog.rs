@@ -33,7 +33,15 @@ impl World {
         next += 1;
         let random = self.producer_setup(next, plans);
         let max_pause_ms = self.env.between(60, 250);
-        let setup = ProducerSetup { partition: 0, acks: Acks::All, idempotent: true, keys, max_pause_ms, ..random };
+        let setup = ProducerSetup {
+            partition: 0,
+            acks: Acks::All,
+            idempotent: true,
+            backs_off: true,
+            keys,
+            max_pause_ms,
+            ..random
+        };
         self.history.producer(next, setup.idempotent);
         self.clients.insert(next, Client::Producer(Producer::new(setup)));
         if self.scenario.has(Feature::Transactions) {

@@ -1,6 +1,6 @@
 //! Flips bits and removes files, and scrubs the affected replicas until the broker has repaired them.
 //!
-//! The faults hit one broker at a time, and only records that the other replicas have too. They leave out the cases
+//! The faults spare one in-sync replica, and hit only records that this replica has too. They leave out the cases
 //! that `docs/disk-failures.md` lists as undetectable.
 
 use std::io;
@@ -21,7 +21,7 @@ use crate::simulation::scenario::Fault;
 use crate::simulation::scenario::topics::{CHANGELOG_TOPIC, Cleanup};
 
 /// The endings of the names of files that hold no records.
-const SIDE_FILES: [&str; 5] = [".index", ".timeindex", ".txnindex", ".snapshot", "-checkpoint"];
+const SIDE_FILES: [&str; 6] = [".index", ".timeindex", ".txnindex", ".snapshot", "-checkpoint", "-progress"];
 
 impl World {
     pub(super) fn corrupt(&mut self, fault: Fault, id: i32) {
@@ -50,27 +50,28 @@ impl World {
         if files.changed.iter().any(|path| path.ends_with("log-start-offset-checkpoint")) {
             self.observer.log_starts.wiped(id);
         }
+        if self.observer.corrupt.is_empty() {
+            self.scrub_later();
+        }
         self.observer.corrupt.insert((id, at));
         self.observer.count_feature(at, Feature::Corruption);
-        self.scrub_later();
     }
 
-    /// Returns a replica whose records all other replicas have too, and its directory.
+    /// Returns a replica whose records an intact replica has too, and its directory.
     fn choose_replica(&mut self, id: i32) -> Option<(TopicIdPartition, PathBuf)> {
         // An unclean election or an undelete could bring the corrupt files back as the only copy.
-        if self.scenario.unclean
-            || self.scenario.reconfigures
-            || !self.may_wipe(id)
-            || !self.wiped.is_empty()
-            || self.failing_disks.contains_key(&id)
-        {
+        if self.scenario.unclean || self.scenario.reconfigures || !self.may_lose_data(id) || !self.wiped.is_empty() {
             return None;
         }
         let image = self.observer.image();
-        let replicas = self.nodes.get(&id)?.process.as_ref()?.broker.replicas();
+        let is_intact =
+            |id: i32| self.observer.corrupt.iter().all(|(of, _)| *of != id) && !self.failing_disks.contains_key(&id);
+        let replicas = self.nodes.get(&id).filter(|_| is_intact(id))?.process.as_ref()?.broker.replicas();
         let mut candidates = replicas.manager().partitions();
         candidates.retain(|at| {
-            image.partition(*at).is_some_and(|state| state.isr.len() > 1 && state.isr.contains(&BrokerId(id)))
+            image.partition(*at).is_some_and(|state| {
+                state.isr.iter().any(|other| other.0 != id && is_intact(other.0)) && state.isr.contains(&BrokerId(id))
+            })
         });
         if let Some(changelog) = image.topic_by_name(CHANGELOG_TOPIC).filter(|_| !self.env.one_in(4)) {
             candidates.retain(|at| at.topic_id == changelog.id);
@@ -185,7 +186,8 @@ impl ReplicaFiles<'_> {
                 self.remove(&path)?;
             }
         }
-        Ok(())
+        // Only the checkpoint files reveal a lost end.
+        if !loses_end && self.env.one_in(3) { self.corrupt_side_files() } else { Ok(()) }
     }
 
     fn corrupt_side_files(&mut self) -> io::Result<()> {

@@ -247,6 +247,7 @@ impl World {
             partition: env.between(0, self.scenario.partitions as u64) as i32,
             acks,
             idempotent: acks == Acks::All && !env.one_in(4),
+            backs_off: false,
             max_in_flight: env.between(1, 6) as usize,
             request_timeout: env.millis(400, 3000),
             delivery_timeout: if env.one_in(3) { env.millis(500, 3000) } else { Duration::from_secs(30) },

@@ -246,15 +246,20 @@ impl World {
 
     /// Whether every partition has another candidate for leader whose disk is not wiped. Losing all
     /// candidates is allowed to lose data.
-    pub(super) fn may_wipe(&mut self, id: i32) -> bool {
+    pub(super) fn may_lose_data(&mut self, id: i32) -> bool {
         self.forget_recovered_disks();
         let image = self.observer.image();
         let nodes = &self.nodes;
         self.wiped.retain(|wiped| !has_recovered(nodes.get(wiped), raftsman_types::BrokerId(*wiped), &image));
-        if self.scenario.written || !self.observer.corrupt.is_empty() || self.wiped.iter().any(|wiped| *wiped != id) {
+        if self.scenario.written || self.wiped.iter().any(|wiped| *wiped != id) {
             return false;
         }
         self.others_may_lead(id)
+    }
+
+    /// A disk may have the only intact copy of what another broker is repairing.
+    pub(super) fn may_wipe(&mut self, id: i32) -> bool {
+        self.may_lose_data(id) && self.observer.corrupt.is_empty()
     }
 
     /// Empties the broker's log directory for its next start.

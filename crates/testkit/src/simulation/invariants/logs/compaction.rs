@@ -55,7 +55,11 @@ pub fn check(
     for own in batches[first..].iter().take_while(|batch| batch.base < upto) {
         let committed = truth.batches_from(own.base).first();
         let shape = |batch: &BatchMark| (batch.base, batch.last, batch.epoch);
-        if committed.map(shape) != Some(shape(own)) {
+        // A repair ends a segment with an empty batch if compaction has removed the last batch on the other replicas.
+        let is_filler = own.base == own.last
+            && !held.contains_key(&own.last)
+            && committed.is_some_and(|batch| (batch.last, batch.epoch) == (own.last, own.epoch));
+        if committed.map(shape) != Some(shape(own)) && !is_filler {
             return broken(format!("has {own:?} where {committed:?} is committed"));
         }
     }
