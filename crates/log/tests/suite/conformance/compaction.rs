@@ -20,7 +20,7 @@ pub fn limits() -> CompactionLimits {
     CompactionLimits { dedupe_buffer_bytes: 1 << 20, load_factor: 0.9, io_buffer_bytes: 400, hash_key: [5; 16] }
 }
 
-struct Unlimited;
+pub struct Unlimited;
 
 impl Throttler for Unlimited {
     fn maybe_throttle(&self, _bytes: u64) -> Result<(), Stopped> {
