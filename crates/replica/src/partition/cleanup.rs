@@ -7,7 +7,7 @@ use std::sync::Arc;
 use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, DeletedSegments, LogError};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
-use super::{Availability, Partition, ReplicaState};
+use super::{Availability, Partition, ReplicaState, Role};
 use crate::settings::TopicSettings;
 
 /// A locked replica that is allowed to delete data. That requires the replica's topic settings to match metadata that
@@ -60,8 +60,11 @@ impl Cleanup<'_> {
         self.state.log.expire_producers(self.now);
     }
 
-    pub fn delete_old_segments(self) -> Result<DeletedSegments, LogError> {
-        let upto = self.state.deletable_upto();
+    /// Applies retention. Replicas roll and compact their segments independently, so only the leader moves the log start
+    /// that consumers see. A replica on a full disk cannot wait for that, because it does not follow the leader.
+    pub fn delete_old_segments(self, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
+        let decides = matches!(self.state.role, Role::Leader(_)) || self.policy.log.is_tiered || is_disk_full;
+        let upto = if decides { self.state.deletable_upto() } else { self.state.log.log_start_offset() };
         self.state.log.delete_old_segments(upto, self.now)
     }
 

@@ -173,6 +173,22 @@ fn a_follower_starts_its_log_where_retention_has_moved_the_leaders() {
     assert_eq!(delete(&cluster, 1, 4, WAIT_TIMEOUT), Ok(4));
 }
 
+#[test]
+fn retention_on_a_follower_keeps_what_the_leader_still_has() {
+    let cluster = Cluster::start(2, 2);
+    fill(&cluster, 1, 4);
+    await_condition("the follower knows what is committed", || cluster.state(2).high_watermark == 4);
+    cluster.controller.change(|image| {
+        let settings = [("retention.bytes".into(), "0".into())];
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
+    });
+    let apply_retention = |id| cluster.manager(id).partition(AT).unwrap().apply_retention();
+    apply_retention(2);
+    assert!(cluster.state(2).log_start_offset <= cluster.state(1).log_start_offset);
+    apply_retention(1);
+    await_condition("retention has emptied both", || starts(&cluster) == [4, 4]);
+}
+
 fn append_first(cluster: &Cluster, leader: i32) -> Appended {
     cluster.manager(leader).append(AT, idempotent_batch(9, 0, "first"), Acks::All, AppendOrigin::Client).unwrap()
 }
