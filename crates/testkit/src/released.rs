@@ -67,7 +67,7 @@ fn adapt_manifests(source: &Path, release: &str, name: &str) -> io::Result<()> {
         return Err(io::Error::other(format!("a Cargo.toml has no {PROFILES}")));
     };
     let own_version = |line: &str| match line.starts_with("version = ") {
-        true => format!("{}+{release}\"\n", line.trim_end_matches('"')),
+        true => format!("{}-{release}\"\n", line.trim_end_matches('"')),
         false => format!("{line}\n"),
     };
     let workspace: String = workspace.lines().map(own_version).collect();
