@@ -20,10 +20,14 @@ pub use self::backup::is_incomplete;
 use self::backup::{INCOMPLETE, LastSwap, Replacement};
 use self::deleting::Expired;
 pub use self::leader::{Batches, CopyError, Leader, LocalLog};
-use crate::manifest::{Manifest, manifest_object, new_name};
+use crate::manifest::{Manifest, epoch_in, manifest_object, new_name};
 use crate::object::load_manifest;
 use crate::policy::Span;
 use crate::{BucketError, ObjectPrefix, StoredLog};
+
+/// The longest time that the upload and commit of a manifest are assumed to take. Without a limit, each new leader
+/// would restart the delay of retired objects.
+const MAX_COMMIT_MS: i64 = 600_000;
 
 /// What the leader of one partition remembers between rounds, for one leader epoch. Its size depends
 /// on the log's only while a backup is being replaced.
@@ -31,6 +35,7 @@ use crate::{BucketError, ObjectPrefix, StoredLog};
 pub struct Copier {
     prefix: ObjectPrefix,
     leader_epoch: LeaderEpoch,
+    began_at: WallTime,
     digest: Option<Digest>,
     /// Objects that were retired until this time have been deleted.
     deleted_through_ms: i64,
@@ -45,8 +50,8 @@ pub struct Copier {
     replaced_at: WallTime,
     last_swap: Option<LastSwap>,
     expired: Option<Expired>,
-    /// The committed manifest, and the metadata version at which this copier first read it.
-    first_read: Option<(Option<Arc<str>>, u64)>,
+    /// The committed manifest, and the metadata version and time at which this copier first read it.
+    first_read: Option<(Option<Arc<str>>, u64, WallTime)>,
     /// The committed manifest, or an object that it lists, is lost or corrupt.
     is_corrupt: bool,
     /// Whether the object prefix has been searched for a manifest that is newer than the metadata.
@@ -86,6 +91,7 @@ impl Copier {
         Copier {
             prefix,
             leader_epoch,
+            began_at: now,
             digest: None,
             deleted_through_ms: i64::MIN,
             has_orphans_since: Some(now),
@@ -254,9 +260,15 @@ impl<L: Leader> Round<'_, L> {
             (None, Some(name)) => load_manifest(self.leader.bucket(), self.key(&manifest_object(name))).await?,
             (None, None) => Manifest::default(),
         };
-        self.copier.first_read.take_if(|(name, _)| *name != self.log.manifest);
-        let now = (self.log.manifest.clone(), self.leader.metadata_version());
-        let version = self.copier.first_read.get_or_insert(now).1;
+        self.copier.first_read.take_if(|(name, ..)| *name != self.log.manifest);
+        let now = (self.log.manifest.clone(), self.leader.metadata_version(), self.leader.now());
+        let (_, version, read_at) = *self.copier.first_read.get_or_insert(now);
+        // The objects that this manifest has retired were in use until its commit, whose time it cannot contain.
+        let epoch = self.log.manifest.as_ref().and_then(|name| epoch_in(&manifest_object(name)));
+        let committed_by = if epoch < Some(self.copier.leader_epoch) { self.copier.began_at } else { read_at };
+        for retired in manifest.retired.iter_mut().filter(|retired| retired.unused_since == 0) {
+            retired.at_ms = committed_by.0.clamp(retired.at_ms, retired.at_ms.saturating_add(MAX_COMMIT_MS));
+        }
         // A higher version comes from another generation of the metadata.
         for retired in manifest.retired.iter_mut().filter(|retired| !(1..=version).contains(&retired.unused_since)) {
             retired.unused_since = version;

@@ -120,3 +120,18 @@ fn a_slow_upload_of_a_page_does_not_shorten_the_delay_of_retired_pieces() {
     leader.after(&mut copier, |_| ()).unwrap();
     assert_eq!(leader.keys(".log").len(), 0);
 }
+
+#[test]
+fn a_slow_upload_of_the_manifest_does_not_shorten_the_delay_of_retired_pieces() {
+    let leader = ListLeader::default();
+    let mut copier = leader.copier(1);
+    leader.after(&mut copier, |state| state.end = 3).unwrap();
+    leader.state.lock().during_put = Some(|state| state.now_ms += DELAY_MS);
+    leader.after(&mut copier, |state| state.retention_ms = Some(1)).unwrap();
+    leader.run(&mut copier);
+    let mut successor = leader.copier(2);
+    leader.run(&mut successor);
+    assert_eq!((leader.remote().start, leader.keys(".log").len()), (3, 3));
+    leader.after(&mut successor, |_| ()).unwrap();
+    assert_eq!(leader.keys(".log").len(), 0);
+}
