@@ -345,7 +345,8 @@ fn limit(timeout_ms: u32) -> Duration {
 fn cluster_mismatch_message(who: &str, theirs: &str, ours: &str) -> String {
     format!(
         "{who} belongs to cluster {theirs} (meta.properties), the controller to cluster {ours}: check controller.quorum.voters and \
-         controller.quorum.bootstrap.servers. If the other controllers lost their disks and formed a new cluster, stop them \
-         and empty their data directories; then run `raftsman quorum reform` on a surviving controller, and start it first"
+         controller.quorum.bootstrap.servers. If the other controllers lost their disks and formed a new cluster, copy \
+         the records that you need from it, stop them and empty their data directories; then \
+         run `raftsman quorum reform` on a surviving controller, and start it first"
     )
 }

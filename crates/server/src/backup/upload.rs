@@ -148,7 +148,8 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
         Ok(names) if names.is_empty() => {}
         Ok(_) => tracing::warn!(
             "the bucket has backups, but backup.interval.ms is not set on this broker. Expired objects are kept while a \
-             backup may need them: set it on all brokers, or remove {cluster_id}/backups/ from the bucket"
+             backup may need them: set it on all brokers, or remove {cluster_id}/backups/ from the bucket to give \
+             up all backups"
         ),
         Err(error) => tracing::warn!("cannot check whether the bucket has backups: {error}"),
     }

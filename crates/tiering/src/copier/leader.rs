@@ -90,7 +90,7 @@ pub enum CopyError {
     Local(String),
     #[error(
         "{0} has tiered records that are newer than the metadata: set remote.storage.enable=true on the topic to \
-         recover them, or remove that directory from object storage"
+         recover them, or remove that directory from object storage to give them up"
     )]
     UnknownTieredRecords(String),
     /// The replica no longer leads, or its log has changed under the round. Nothing is wrong.

@@ -36,7 +36,8 @@ impl Quorum {
             tracing::error!(
                 "former voters of this re-formed quorum are running with their old metadata: {named}. Their release \
                  cannot detect that, so they can form a second quorum, and records written to it will be lost. Stop \
-                 them, empty their data directories or upgrade them, and then restart all brokers, including this node"
+                 them, upgrade them or move their data away, and then restart all brokers, including this node. Keep \
+                 that data, which may have the only copy of some records"
             );
         }
     }
