@@ -60,6 +60,7 @@ fn rebuild(
     let mut contradictions = 0;
     let mut file_is_wrong = false;
     let mut in_order = true;
+    let mut follows_loss = false;
     for segment in &loaded.segments {
         in_order &= segment.visit_headers(storage, |header| {
             let epoch = header.partition_leader_epoch;
@@ -68,12 +69,16 @@ fn rebuild(
             let (first, last) = (file_epoch(header.base_offset), file_epoch(header.last_offset()));
             // A leader epoch cannot start in the middle of a batch, so a checkpoint file that says otherwise is wrong.
             file_is_wrong |= first.is_some() && first != last;
+            // A file that ends before this epoch is stale if the epoch may have begun in lost batches.
+            let latest = stored.as_ref().and_then(EpochCache::latest);
+            file_is_wrong |= std::mem::take(&mut follows_loss) && latest.is_some_and(|latest| latest.epoch < epoch);
             contradictions += usize::from(last.is_some_and(|file_epoch| file_epoch != epoch));
             // Start the epoch at the end of the previous batch instead of at this batch. Compaction may have removed
             // batches between the two, and those may have had this epoch too.
             epochs.assign(epoch, expected.unwrap_or(header.base_offset));
             expected = Some(header.next_offset());
         })?;
+        follows_loss |= segment.is_incomplete;
     }
     match stored {
         Some(stored) if !in_order || (contradictions < 2 && !file_is_wrong) => Ok(stored),

@@ -62,7 +62,10 @@ impl Segment {
             let indexed = scanner.seek_indexed(base_offset + i64::from(last.relative_offset))?;
             position = scanner.position();
             if !indexed.is_some_and(|header| segment.is_covered_by(time_index.last(), &header)) {
-                tracing::warn!(segment = %path.display(), "rebuilding an index that does not match its segment");
+                // An empty time index is expected if compaction has left only batches without records.
+                if time_index.last().is_some() || indexed.is_none_or(|header| header.record_count > 0) {
+                    tracing::warn!(segment = %path.display(), "rebuilding an index that does not match its segment");
+                }
                 return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
             }
             known_from_here.first_offset = None;
