@@ -45,7 +45,7 @@ pub struct Arguments {
     /// How long to wait for a broker or a repair that makes no progress, in milliseconds.
     #[arg(long, default_value_t = 60_000, value_name = "MS")]
     timeout_ms: u32,
-    /// How many keys of a compacted partition to compare in one pass. Each takes about 50 bytes per replica in this command.
+    /// How many keys of a compacted partition to compare in one pass. Each takes about 60 bytes per replica.
     #[arg(long, default_value = "500000", value_name = "COUNT")]
     max_keys: NonZeroUsize,
 }
