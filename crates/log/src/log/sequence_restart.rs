@@ -94,9 +94,9 @@ impl Log {
     }
 }
 
-/// Compares the keys and values of two batches. A retry may have other timestamps, tracing headers or compression.
+/// Compares the records of two batches. A retry may have other timestamps or compression.
 fn has_same_content(stored: &RecordBatch, batch: &RecordBatch) -> bool {
-    let content = |record: Result<Record, _>| record.ok().map(|record| (record.key, record.value));
+    let content = |record: Result<Record, _>| record.ok().map(|record| (record.key, record.value, record.headers));
     stored.bytes()[BATCH_HEADER_BYTES..] == batch.bytes()[BATCH_HEADER_BYTES..]
         || stored.records().map_while(content).eq(batch.records().map_while(content))
 }

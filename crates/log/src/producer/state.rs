@@ -167,6 +167,10 @@ impl ProducerState {
             (true, last) => last + 1,
         };
         if header.base_sequence != expected {
+            // Only the ended transaction can have used a lower number. A sequence error would be fatal to librdkafka.
+            if header.is_transactional() && entry.transaction_start < 0 && header.base_sequence < expected {
+                return Err(AppendError::ReusedSequence { producer_id, sequence: header.base_sequence });
+            }
             return Err(AppendError::OutOfOrderSequence { producer_id, expected, got: header.base_sequence });
         }
         Ok(SequenceCheck::Next)

@@ -175,6 +175,8 @@ impl Partition {
         let start = self.log().log_start_offset();
         let Some((_, count)) = self.producers[producer].last.filter(|(offset, _)| *offset >= start) else { return };
         let mut builder = self.builder(producer, count);
+        // The first batch of a new transaction may have any length.
+        let count = if self.truth.open[producer].is_empty() { 2 } else { count };
         for _ in 0..count {
             builder.append(NOW.0, Some(b"other"), None, &[]);
         }
