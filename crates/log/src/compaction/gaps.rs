@@ -59,7 +59,7 @@ impl HarmlessGaps {
 }
 
 /// Returns a range that covers all gaps from offset `expected` to the end of a batch, if there are any.
-fn gap_of(expected: Offset, header: &BatchHeader) -> Option<Range<Offset>> {
+pub(crate) fn gap_of(expected: Offset, header: &BatchHeader) -> Option<Range<Offset>> {
     let is_whole = i64::from(header.record_count) == header.next_offset() - header.base_offset;
     let end = if is_whole { header.base_offset } else { header.next_offset() };
     (expected < end).then_some(expected..end)

@@ -18,7 +18,7 @@ mod transactions;
 pub use cleaned::CleanedGroup;
 pub(crate) use cleaned::{CleanedFiles, RenamedFiles};
 pub use error::{CompactionError, Stopped};
-pub(crate) use gaps::HarmlessGaps;
+pub(crate) use gaps::{HarmlessGaps, gap_of};
 pub(crate) use pass::SourceSegment;
 pub use pass::{Compaction, CompactionStats, Throttler};
 pub use plan::CompactionPlan;

@@ -24,16 +24,20 @@ pub enum QuarantineKind {
     Truncated,
     /// Corrupt bytes that a repair dropped because an operator chose to skip their records.
     Skipped,
+    /// The segments of a compacted replica that was emptied to copy the log again.
+    Replaced,
 }
 
 impl QuarantineKind {
-    const ALL: [QuarantineKind; 3] = [QuarantineKind::Corrupt, QuarantineKind::Truncated, QuarantineKind::Skipped];
+    const ALL: [QuarantineKind; 4] =
+        [QuarantineKind::Corrupt, QuarantineKind::Truncated, QuarantineKind::Skipped, QuarantineKind::Replaced];
 
     fn name(self) -> &'static str {
         match self {
             QuarantineKind::Corrupt => "corrupt",
             QuarantineKind::Truncated => "truncated",
             QuarantineKind::Skipped => "skipped",
+            QuarantineKind::Replaced => "replaced",
         }
     }
 }

@@ -114,6 +114,7 @@ impl Log {
             self.restart_with_producers(checked.headers[0].base_offset)?;
         }
         self.check_continues(&checked)?;
+        self.note_received_gaps(&checked.headers);
         let info = self.write(checked, None, now)?;
         self.log_start_offset = self.log_start_offset.max(start);
         Ok(info)

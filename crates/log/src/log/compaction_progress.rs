@@ -3,6 +3,8 @@
 //! `cleaner-offset-checkpoint` says how far the log was compacted, but not by whom. Releases before 0.4.0 could leave a
 //! key's old value before its tombstone, so the key came back when the tombstone expired. The cleaner therefore takes
 //! records for compacted only if the log's own progress file says so too. Without that file, it starts from the beginning.
+//!
+//! A log that receives compacted batches gets the file too, so that it is known as compacted under any cleanup policy.
 
 use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
@@ -11,7 +13,8 @@ use super::Log;
 use super::partition_files::PROGRESS_NAME;
 use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
-use crate::error::{IoContext, LogError, ReadError, StorageError};
+use crate::compaction::gap_of;
+use crate::error::{LogError, ReadError, StorageError};
 
 impl Log {
     /// Returns the offset up to which the log is compacted: its entry in the directory's `cleaner-offset-checkpoint`.
@@ -19,9 +22,9 @@ impl Log {
         self.compacted_upto
     }
 
-    /// Returns whether the topic is compacted, or this log has records from a time when it was.
+    /// Returns whether the topic is compacted, or this log may have records from a time when it was.
     pub fn may_be_compacted(&self) -> bool {
-        self.config.compact || self.compacted_upto > self.log_start_offset
+        self.config.compact || self.was_compacted || self.compacted_upto > self.log_start_offset
     }
 
     /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at
@@ -71,6 +74,21 @@ impl Log {
     pub(super) fn record_progress(&mut self, end: Offset) {
         self.first_dirty = end.min(self.checkpointed_recovery_point);
         self.compacted_upto = self.compacted_upto.max(self.first_dirty);
+        self.write_progress();
+    }
+
+    /// Records it if the replicated batches that are about to be appended have gaps.
+    pub(super) fn note_received_gaps(&mut self, headers: &[BatchHeader]) {
+        let mut end = self.log_end_offset;
+        let has_gap =
+            |header: &BatchHeader| gap_of(std::mem::replace(&mut end, header.next_offset()), header).is_some();
+        if !self.was_compacted && headers.iter().any(has_gap) {
+            self.write_progress();
+        }
+    }
+
+    fn write_progress(&mut self) {
+        self.was_compacted = true;
         let path = self.storage.directory.join(PROGRESS_NAME);
         let text = format_checkpoint([self.first_dirty].into_iter());
         match write_renamed(&*self.storage.fs, &path, text.as_bytes(), false) {
@@ -78,20 +96,22 @@ impl Log {
                 self.unsynced_side_files.push(path);
                 self.names_changed += 1;
             }
-            Err(error) => tracing::warn!(%error, "the last compaction will be repeated after a restart"),
+            Err(error) => {
+                tracing::warn!(%error, "cannot record the progress of compaction, so a restart will repeat it")
+            }
         }
     }
 
     /// Makes the cleaner start from the beginning if it may have compacted records at or after `offset`. Call this before
     /// those records are replaced.
     pub(super) fn forget_progress(&mut self, offset: Offset) -> Result<(), StorageError> {
-        let path = self.storage.directory.join(PROGRESS_NAME);
         if offset < self.first_dirty {
             self.first_dirty = 0;
         }
-        if self.first_dirty == 0 && self.storage.fs.exists(&path).context("check", &path)? {
-            remove_if_exists(&*self.storage.fs, &path)?;
+        if self.first_dirty == 0 && self.was_compacted {
+            remove_if_exists(&*self.storage.fs, &self.storage.directory.join(PROGRESS_NAME))?;
             self.storage.sync_directory()?;
+            self.write_progress();
         }
         Ok(())
     }

@@ -120,6 +120,8 @@ pub struct Log {
     compacted_upto: Offset,
     /// Where the next compaction starts to read keys. At most `compacted_upto`; see `compaction_progress`.
     first_dirty: Offset,
+    /// Whether this log has compacted batches, or received some. Its progress file then exists.
+    was_compacted: bool,
     harmless_gaps: HarmlessGaps,
     /// The number of compactions started, used to reject the results of all but the latest one.
     compactions: u64,

@@ -8,8 +8,8 @@ use raftsman_types::{Offset, TopicId, WallTime};
 use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
-    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_snapshot, read_topic_id, segments_among,
-    snapshot_path, snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
+    Caps, PROGRESS_NAME, base_offset_of, cap_path, is_replica_file, read_caps, read_snapshot, read_topic_id,
+    segments_among, snapshot_path, snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
 };
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
 use super::start_marker::RecordedStart;
@@ -237,6 +237,7 @@ impl Log {
         }
         // The checkpointed high watermark may be that of an earlier partition of the same name, so apply `caps` to it.
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
+        log.was_compacted = entries.iter().any(|entry| entry.name == PROGRESS_NAME);
         log.restore_corruption_marks(&entries)?;
         if !was_scanned {
             log.check_index_of_closed_log()?;
@@ -338,6 +339,7 @@ impl Log {
             checkpointed_recovery_point: 0,
             compacted_upto: 0,
             first_dirty: 0,
+            was_compacted: false,
             harmless_gaps: Default::default(),
             compactions: 0,
             deleted: Vec::new(),

@@ -211,7 +211,7 @@ impl<O: DirectoryOwner> Directory<O> {
         let make_space = || {
             !self.is_offline()
                 && (self.kept.make_space(&self.files, &self.retired, permit)
-                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_redundant))
+                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_dispensable()))
         };
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_space)
     }

@@ -13,10 +13,17 @@ use super::retired::RetiredReplicas;
 pub(crate) struct Entry {
     pub files: Quarantined,
     pub bytes: u64,
-    /// The last offset and leader epoch in a corrupt replica's log, or `None` if they have not been read.
+    /// The last offset and leader epoch in a former replica's log, or `None` if they have not been read.
     pub last_batch: Option<(Offset, LeaderEpoch)>,
-    /// Whether all the entry's records are verified to exist elsewhere. If so, the entry may be deleted on a full disk.
+    /// Whether all the entry's records are verified to exist elsewhere.
     pub is_redundant: bool,
+}
+
+impl Entry {
+    /// Whether the entry may be deleted on a full disk. Replaced segments must not keep their replacement from fitting.
+    pub fn is_dispensable(&self) -> bool {
+        self.is_redundant || self.files.kind == QuarantineKind::Replaced
+    }
 }
 
 #[derive(Default)]
@@ -53,7 +60,9 @@ impl Quarantine {
             }
             return Err(error);
         }
-        tracing::warn!(path = %path.display(), "keeping files in quarantine: {}", reason(kind));
+        if kind != QuarantineKind::Replaced {
+            tracing::warn!(path = %path.display(), "keeping files in quarantine: {}", reason(kind));
+        }
         self.insert(files, quarantined);
         Ok(())
     }
@@ -90,5 +99,6 @@ pub(crate) fn reason(kind: QuarantineKind) -> &'static str {
         QuarantineKind::Corrupt => "the replica was corrupt, and is replaced by a copy from its leader",
         QuarantineKind::Truncated => "records were truncated that may have been acknowledged",
         QuarantineKind::Skipped => "corrupt records were skipped",
+        QuarantineKind::Replaced => "the compacted log is copied again, and these are its previous segments",
     }
 }

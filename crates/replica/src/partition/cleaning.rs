@@ -140,7 +140,7 @@ impl Partition {
     pub(super) fn request_recopy(&self, log: &Log, stream: &SendStream, key: SubscriptionKey, compacted_upto: Offset) {
         let start = log.log_start_offset();
         if self.core.findings.has_any(self.at) {
-            // The follower may have the only intact copy of some records, so it has to wait for the repair.
+            // A new copy could not be completed, and the repair may need the follower's records.
             return stream.reject(key.subscription, ErrorCode::KafkaStorageError, start);
         }
         let error = ErrorCode::OffsetOutOfRange;

@@ -196,7 +196,8 @@ impl Partition {
             return truncate_committed(&mut state.log, to);
         }
         if was_committed && state.log.may_be_compacted() && self.is_replaceable() {
-            return state.log.reset_to(state.log.log_start_offset());
+            // If the leader's log starts later, the leader then sends that offset and the producers' state.
+            return self.restart_log(state, 0);
         }
         state.log.truncate_to(to).map(drop)
     }

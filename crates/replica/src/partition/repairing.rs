@@ -124,12 +124,25 @@ impl Partition {
     /// Copies the records at and after `from` to the quarantine directory. Call it before
     /// truncating committed records.
     pub(super) fn quarantine_tail(&self, state: &mut ReplicaState, from: Offset) -> Result<(), LogError> {
+        self.quarantine(state, from, QuarantineKind::Truncated)
+    }
+
+    /// Empties a follower's log, so that it is copied from offset `at` on. Committed records stay in quarantine
+    /// until then, because the leader's copy may turn out to be corrupt.
+    pub(super) fn restart_log(&self, state: &mut ReplicaState, at: Offset) -> Result<(), LogError> {
+        if at < state.high_watermark {
+            self.quarantine(state, Offset::MIN, QuarantineKind::Replaced)?;
+        }
+        state.log.reset_to(at)
+    }
+
+    fn quarantine(&self, state: &mut ReplicaState, from: Offset, kind: QuarantineKind) -> Result<(), LogError> {
         if from.max(state.log.log_start_offset()) >= state.log.log_end_offset() {
             return Ok(());
         }
         let directory = self.directory();
         let now = self.core.wall_time();
-        let entry = (self.at, &self.topic, QuarantineKind::Truncated);
+        let entry = (self.at, &self.topic, kind);
         directory.quarantine.add(&directory.files, entry, now, |path, _| state.log.copy_tail(from, path, now))?;
         self.core.findings.wake.notify_one();
         Ok(())

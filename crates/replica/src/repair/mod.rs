@@ -15,7 +15,6 @@ mod recopy;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use raftsman_types::{Offset, TopicIdPartition};
 
@@ -26,9 +25,6 @@ use crate::ReplicaManager;
 use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
 use crate::manager::Replicas;
 use crate::partition::core::Core;
-
-/// How often quarantined files are checked for expiry, while there are any.
-const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The result of a request to skip corrupt records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -55,14 +51,14 @@ async fn drive_segments(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn Repair
         if let Some((_, key)) = core.findings.next_due().filter(|(due, _)| *due <= core.now()) {
             manager.attempt_repair(key, None).await;
         }
-        let has_quarantine = manager.has_quarantine();
-        if has_quarantine && review_at <= core.now() {
-            review_at = core.now() + QUARANTINE_INTERVAL;
+        let interval = manager.review_interval();
+        if let Some(interval) = interval.filter(|_| review_at <= core.now()) {
+            review_at = core.now() + interval;
             let reviewer = manager.clone();
             manager.blocking(move || reviewer.review_quarantine()).await;
         }
         drop(manager);
-        let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(has_quarantine.then_some(review_at));
+        let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(interval.map(|_| review_at));
         match due.min() {
             Some(due) => drop(io.timeout(core, due.since(core.now()), core.findings.wake.notified()).await),
             None => core.findings.wake.notified().await,

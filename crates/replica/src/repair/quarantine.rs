@@ -1,6 +1,7 @@
 //! Decides when quarantined files (corrupt replicas, and truncated or skipped records) are deleted.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::last_salvageable_batch;
@@ -12,14 +13,24 @@ use crate::corruption::QuarantineEntry;
 use crate::disk::quarantine::{Entry, reason};
 use crate::partition::core::Directory;
 
+/// How often quarantined files are checked for expiry.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(2);
+/// How often a new copy is checked for completion, while the segments that it replaces take disk space.
+const COPY_INTERVAL: Duration = Duration::from_millis(250);
+
 impl ReplicaManager {
     fn quarantined(&self) -> impl Iterator<Item = (&Arc<Directory>, Entry)> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
         online.flat_map(|directory| directory.quarantine.entries().into_iter().map(move |entry| (directory, entry)))
     }
 
-    pub(super) fn has_quarantine(&self) -> bool {
-        self.quarantined().next().is_some()
+    /// How often the quarantine has to be reviewed. `None` if it is empty.
+    pub(super) fn review_interval(&self) -> Option<Duration> {
+        let is_being_replaced =
+            |entry: &Entry| entry.files.kind == QuarantineKind::Replaced && entry.last_batch.is_none();
+        self.quarantined()
+            .map(|(_, entry)| if is_being_replaced(&entry) { COPY_INTERVAL } else { EXPIRY_INTERVAL })
+            .min()
     }
 
     fn expiry_of(&self, entry: &Entry) -> WallTime {
@@ -39,31 +50,31 @@ impl ReplicaManager {
         self.quarantined().map(describe).collect()
     }
 
-    /// Deletes quarantined files that have expired. Also compares each quarantined corrupt replica with the new replica
-    /// that replaced it. Once the new replica has committed the old one's last batch, the old one is marked as
-    /// redundant, and may be deleted early if the disk is full. Blocks on disk I/O.
+    /// Deletes quarantined files that have expired. Also compares each former replica with the new one. Once the new
+    /// replica has committed the old one's last batch, the old one is redundant. It is then deleted, but if it was
+    /// corrupt, only on a full disk. Blocks on disk I/O.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {
             let fs = directory.files.file_system();
             let path = directory.files.quarantine_path(&entry.files);
-            let is_corrupt_replica = entry.files.kind == QuarantineKind::Corrupt;
-            let is_needed = is_corrupt_replica && self.awaits_copy(entry.files.at);
-            let has_expired =
-                !is_needed && self.expiry_of(&entry) <= core.wall_time() && core.deletion_permit().is_some();
+            let is_replica = matches!(entry.files.kind, QuarantineKind::Corrupt | QuarantineKind::Replaced);
+            let is_needed = is_replica && self.awaits_copy(entry.files.at);
+            if is_replica && entry.last_batch.is_none() && !is_needed {
+                match last_salvageable_batch(&**fs, &path) {
+                    Ok(last) => entry.last_batch = last.or(Some((-1, LeaderEpoch::NONE))),
+                    Err(error) => tracing::debug!("cannot compare a quarantined replica with its copy: {error}"),
+                }
+            }
+            let copy = self.partition(entry.files.at).filter(|_| !is_needed).zip(entry.last_batch);
+            entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.has_committed(offset, epoch));
+            let is_replaced = entry.is_redundant && entry.files.kind == QuarantineKind::Replaced;
+            let is_due = is_replaced || (!is_needed && self.expiry_of(&entry) <= core.wall_time());
             // An operator may have removed the directory.
-            if has_expired || fs.exists(&path).is_ok_and(|exists| !exists) {
+            if (is_due && core.deletion_permit().is_some()) || fs.exists(&path).is_ok_and(|exists| !exists) {
                 directory.quarantine.release(&directory.files, &directory.retired, |it| it.files == entry.files);
                 core.housekeeping.wake();
-            } else if is_corrupt_replica {
-                if entry.last_batch.is_none() && !is_needed {
-                    match last_salvageable_batch(&**fs, &path) {
-                        Ok(last) => entry.last_batch = last.or(Some((-1, LeaderEpoch::NONE))),
-                        Err(error) => tracing::debug!("cannot compare a quarantined replica with its copy: {error}"),
-                    }
-                }
-                let copy = self.partition(entry.files.at).filter(|_| !is_needed).zip(entry.last_batch);
-                entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.has_committed(offset, epoch));
+            } else {
                 directory.quarantine.update(entry);
             }
         }

@@ -1,6 +1,7 @@
 //! Tests a replica of a compacted topic that comes back after the other replicas have compacted their logs.
 
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -110,7 +111,12 @@ fn join(cluster: &mut Cluster, id: i32) {
 
 fn come_back(cluster: &mut Cluster) {
     join(cluster, 3);
-    assert_eq!(cluster.manager(3).repair_status().quarantine.len(), 0, "nothing is lost");
+    await_condition("the old segments are removed", || quarantined(cluster, 3, "").is_empty());
+}
+
+fn quarantined(cluster: &Cluster, id: i32, kind: &str) -> Vec<PathBuf> {
+    let paths = cluster.manager(id).repair_status().quarantine.into_iter().map(|entry| entry.path);
+    paths.filter(|path| path.to_string_lossy().contains(kind)).collect()
 }
 
 fn stop(cluster: &mut Cluster, id: i32) {
@@ -209,7 +215,10 @@ fn a_gap_between_two_epochs_is_no_truncation() {
     let epoch_end = put(&cluster, None, "filler", Some(""));
     lead_with_new_copy(&mut cluster, value..epoch_end);
     assert_eq!(replica(&cluster, 2).offset_for_leader_epoch(None, epoch).unwrap(), Some((epoch, epoch_end)));
-    come_back(&mut cluster);
+    join(&mut cluster, 3);
+    cluster.manager(3).review_quarantine();
+    assert_eq!(quarantined(&cluster, 3, "truncated").len(), 0, "no loss is reported");
+    assert_eq!(quarantined(&cluster, 3, "replaced").len(), 1, "but the logs could not be compared");
     assert_eq!(kept(&cluster, 3), ["key=stays"]);
 }
 
@@ -228,5 +237,25 @@ fn a_follower_gets_compacted_values_back_if_their_successors_are_lost() {
     cluster.controller.elect(3, &[3]);
     join(&mut cluster, 2);
     assert_eq!(kept(&cluster, 2), ["other=stays", "key=old", "last=stays"]);
-    assert_eq!(cluster.manager(2).repair_status().quarantine.len(), 1);
+    assert_eq!(quarantined(&cluster, 2, "truncated").len(), 1);
+}
+
+#[test]
+fn a_follower_that_copies_the_log_again_can_still_repair_the_leader() {
+    let mut cluster = compacted();
+    stop(&mut cluster, 2);
+    put(&cluster, None, "key", Some("precious"));
+    put(&cluster, None, "other", Some("stays"));
+    stop(&mut cluster, 3);
+    assign(&cluster, &[1]);
+    put(&cluster, None, "deleted", None);
+    compact(&cluster, &[1]);
+    let segment = replica(&cluster, 1).path().join(format!("{:020}.log", 0));
+    let mut bytes = std::fs::read(&segment).unwrap();
+    let position = bytes.windows(8).position(|it| it == b"precious").unwrap();
+    bytes[position] ^= 1;
+    std::fs::write(segment, bytes).unwrap();
+    assign(&cluster, &[1, 3]);
+    come_back(&mut cluster);
+    assert_eq!(kept(&cluster, 3), ["key=precious", "other=stays"]);
 }

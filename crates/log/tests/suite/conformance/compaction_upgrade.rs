@@ -4,7 +4,7 @@ use raftsman_records::{RecordBatch, patch_base_offset_and_epoch, rewrite_batch};
 use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::compaction::{compact, compacted, flush_and_checkpoint, keyed, newest_of_each_key, table};
-use super::rig::{NOW, Rig, stored_batch};
+use super::rig::{NOW, Rig, small_segments, stored_batch};
 
 fn add_segment(rig: &mut Rig) {
     rig.append(keyed(&[("filler", Some(""))]), 0);
@@ -38,11 +38,12 @@ fn a_value_that_an_earlier_release_left_is_removed_before_its_tombstone_expires(
 }
 
 #[test]
-fn an_epoch_may_start_anywhere_in_a_received_gap() {
-    let mut rig = Rig::new(compacted());
+fn an_epoch_may_start_anywhere_in_a_received_gap_under_any_policy() {
+    let mut rig = Rig::new(small_segments());
     for (offset, epoch) in [(0, 0), (20, 2), (22, 3)] {
         rig.log.append_as_follower(stored_batch(2, offset, epoch), NOW).unwrap();
     }
+    rig.restart();
     let bounds = |epoch| {
         let (_, earliest) = rig.log.end_offset_for(LeaderEpoch(epoch)).unwrap();
         (earliest, rig.log.end_of_gap_at(earliest).unwrap())
