@@ -87,7 +87,7 @@ impl BrokerProcess {
                 // A broker that has just returned may still have the deleted records, so it is left
                 // out.
                 let now = live_replicas(image, pending.at);
-                let live = pending.live.iter().filter(|replica| now.contains(replica)).map(|(id, _)| *id).collect();
+                let live = pending.live.iter().filter(|replica| now.contains(replica)).copied().collect();
                 news.push(DeletionEvent::Done { at: pending.at, low_watermark, live });
             }
             let response = ClientResponse::RecordsDeleted(result.map_err(|error| error.error_code()));

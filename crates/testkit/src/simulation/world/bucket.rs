@@ -92,6 +92,10 @@ impl World {
             topic.partitions.iter().filter(|(_, state)| state.leader.is_some()).find_map(|(partition, state)| {
                 let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
                 let (log, end) = (image.remote_logs.get(&at).map(|log| &**log), self.log_end(state.leader, at));
+                // An unclean election can lose a marker or a coordinator's state. Uploads end at the hanging transaction.
+                if self.scenario.unclean && self.last_stable_offset(at).is_some_and(|stable| stable < end) {
+                    return None;
+                }
                 if log.map(|log| (log.usage, log.next_offset())) != usage.map(|usage| (usage, end)) {
                     return Some(format!("{at} ends at {end}, and the bucket has {log:?} for {usage:?}"));
                 }

@@ -48,7 +48,7 @@ impl World {
             return;
         }
         if files.changed.iter().any(|path| path.ends_with("log-start-offset-checkpoint")) {
-            self.observer.log_starts.wiped(id);
+            self.observer.lost_log_starts(id);
         }
         if self.observer.corrupt.is_empty() {
             self.scrub_later();

@@ -266,7 +266,7 @@ impl World {
     pub(super) fn wipe(&mut self, id: i32) {
         self.kill(id);
         self.wiped.insert(id);
-        self.observer.log_starts.wiped(id);
+        self.observer.lost_log_starts(id);
         if let Some(node) = self.nodes.get_mut(&id) {
             node.log_disk = MemoryFs::new();
         }

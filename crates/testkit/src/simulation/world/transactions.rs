@@ -6,6 +6,7 @@ use std::time::Duration;
 use raftsman_log::sim::Feature;
 use raftsman_protocol::Str;
 use raftsman_replica::Isolation;
+use raftsman_types::{Offset, TopicIdPartition};
 
 use super::World;
 use crate::simulation::client::{Client, CommittedConsumer, Keys, Transactional, TransactionalSetup};
@@ -108,14 +109,18 @@ impl World {
         next
     }
 
+    pub(super) fn last_stable_offset(&self, at: TopicIdPartition) -> Option<Offset> {
+        let leader = self.observer.newest_image()?.partition(at)?.leader?;
+        let replicas = self.nodes.get(&leader.0)?.process.as_ref()?.broker.replicas();
+        Some(replicas.manager().list_offset(at, LATEST, Isolation::ReadCommitted, None).ok()?.offset)
+    }
+
     /// Describes a transaction that has not ended everywhere, if there is one.
     pub(super) fn open_transaction(&self) -> Option<String> {
         let open = self.observer.coordinators.unsettled().or_else(|| self.observer.transactions.unsettled());
         open.or_else(|| {
             self.history.transactions.partitions(&self.observer).into_iter().find_map(|at| {
-                let leader = self.observer.newest_image()?.partition(at)?.leader?;
-                let replicas = self.nodes.get(&leader.0)?.process.as_ref()?.broker.replicas();
-                let stable = replicas.manager().list_offset(at, LATEST, Isolation::ReadCommitted, None).ok()?.offset;
+                let stable = self.last_stable_offset(at)?;
                 let end = self.observer.committed_end(at);
                 (stable < end).then(|| format!("{at}: the last stable offset is {stable} of {end}"))
             })

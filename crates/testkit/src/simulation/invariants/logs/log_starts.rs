@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use raftsman_replica::sim::ReplicaInspection;
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition};
 
 use crate::simulation::invariants::violation::{Checked, Violation};
 use crate::simulation::scenario::topics::Cleanup;
@@ -14,7 +14,7 @@ pub(crate) enum DeletionEvent {
     Begun { at: TopicIdPartition, before: Offset },
     /// The leader has responded that nothing below `low_watermark` is left on the `live` brokers,
     /// which were live throughout.
-    Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<i32> },
+    Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<(i32, BrokerEpoch)> },
 }
 
 /// Checks that records are deleted only on request or by retention, and that confirmed deletions

@@ -11,7 +11,7 @@ use raftsman_records::split_batches;
 use raftsman_replica::Isolation;
 use raftsman_replica::sim::{LeaderInspection, ReplicaInspection, SteppedReplicas};
 use raftsman_tiering::sim::MemoryBucket;
-use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
 use self::reading::ReadBatches;
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
@@ -78,6 +78,8 @@ pub(crate) struct Observer {
     pub rollbacks: BTreeMap<i32, Rollback>,
     /// The replicas with an injected corruption that may not be repaired yet.
     pub corrupt: BTreeSet<(i32, TopicIdPartition)>,
+    /// The broker epoch in which each node last lost the log starts that it had stored.
+    lost_starts: BTreeMap<i32, Option<BrokerEpoch>>,
     features: BTreeMap<TopicIdPartition, BTreeSet<Feature>>,
     /// Which records the topics keep, and where: by name, and by id once they exist.
     plans: BTreeMap<String, (Cleanup, Tiering)>,
@@ -431,6 +433,12 @@ impl Observer {
         }
     }
 
+    /// Forgets the deletions that a node has confirmed, because it has lost the files that record them.
+    pub fn lost_log_starts(&mut self, node: i32) {
+        self.log_starts.wiped(node);
+        self.lost_starts.insert(node, self.image().broker_epoch(BrokerId(node)));
+    }
+
     /// Allows a log start to move. Must be called before the leader's log is inspected.
     pub fn deletion_begun(&mut self, news: &DeletionEvent) {
         if let DeletionEvent::Begun { at, before } = news {
@@ -448,7 +456,9 @@ impl Observer {
             self.remote_logs.check_deleted(*at, *low_watermark)?;
         }
         let seen = |node: &i32| Some((*node, self.replicas.get(&(*node, *at))?.inspection.log_start_offset));
-        let starts: Vec<(i32, Offset)> = live.iter().filter_map(seen).collect();
+        // A leader cannot know that a follower has lost its disk until the follower registers again.
+        let live = live.iter().filter(|(node, epoch)| self.lost_starts.get(node).copied().flatten() < Some(*epoch));
+        let starts: Vec<(i32, Offset)> = live.filter_map(|(node, _)| seen(node)).collect();
         self.log_starts.deleted(*at, *low_watermark, &starts)
     }
 
