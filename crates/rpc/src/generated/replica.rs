@@ -249,9 +249,15 @@ pub struct Watermarks {
 }
 /// Generated client implementations.
 pub mod replication_client {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
-    use tonic::codegen::http::Uri;
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     /// Log replication: one long-lived stream per (follower, leader) pair carries all their partitions.
     #[derive(Debug, Clone)]
     pub struct ReplicationClient<T> {
@@ -272,16 +278,22 @@ pub mod replication_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> ReplicationClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> ReplicationClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<<T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody>,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ReplicationClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -319,15 +331,25 @@ pub mod replication_client {
         pub async fn replicate(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::FollowerFrame>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::LeaderFrame>>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::LeaderFrame>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/raftsman.replica.v1.Replication/Replicate");
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.replica.v1.Replication/Replicate",
+            );
             let mut req = request.into_streaming_request();
-            req.extensions_mut().insert(GrpcMethod::new("raftsman.replica.v1.Replication", "Replicate"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("raftsman.replica.v1.Replication", "Replicate"));
             self.inner.streaming(req, path, codec).await
         }
         /// Asks a leader what consumers at these positions have not read yet, for metrics of a broker
@@ -339,11 +361,18 @@ pub mod replication_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/raftsman.replica.v1.Replication/Unread");
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.replica.v1.Replication/Unread",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("raftsman.replica.v1.Replication", "Unread"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("raftsman.replica.v1.Replication", "Unread"));
             self.inner.unary(req, path, codec).await
         }
         /// Reads the first batches of a range from any replica, for the repair of another one.
@@ -354,24 +383,39 @@ pub mod replication_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/raftsman.replica.v1.Replication/ReadRange");
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.replica.v1.Replication/ReadRange",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("raftsman.replica.v1.Replication", "ReadRange"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("raftsman.replica.v1.Replication", "ReadRange"));
             self.inner.unary(req, path, codec).await
         }
     }
 }
 /// Generated server implementations.
 pub mod replication_server {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ReplicationServer.
     #[async_trait]
     pub trait Replication: std::marker::Send + std::marker::Sync + 'static {
         /// Server streaming response type for the Replicate method.
-        type ReplicateStream: tonic::codegen::tokio_stream::Stream<Item = std::result::Result<super::LeaderFrame, tonic::Status>>
+        type ReplicateStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::LeaderFrame, tonic::Status>,
+            >
             + std::marker::Send
             + 'static;
         async fn replicate(
@@ -412,7 +456,10 @@ pub mod replication_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -456,7 +503,10 @@ pub mod replication_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -464,16 +514,26 @@ pub mod replication_server {
                 "/raftsman.replica.v1.Replication/Replicate" => {
                     #[allow(non_camel_case_types)]
                     struct ReplicateSvc<T: Replication>(pub Arc<T>);
-                    impl<T: Replication> tonic::server::StreamingService<super::FollowerFrame> for ReplicateSvc<T> {
+                    impl<
+                        T: Replication,
+                    > tonic::server::StreamingService<super::FollowerFrame>
+                    for ReplicateSvc<T> {
                         type Response = super::LeaderFrame;
                         type ResponseStream = T::ReplicateStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<tonic::Streaming<super::FollowerFrame>>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::FollowerFrame>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Replication>::replicate(&inner, request).await };
+                            let fut = async move {
+                                <T as Replication>::replicate(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -486,8 +546,14 @@ pub mod replication_server {
                         let method = ReplicateSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.streaming(method, req).await;
                         Ok(res)
                     };
@@ -496,12 +562,23 @@ pub mod replication_server {
                 "/raftsman.replica.v1.Replication/Unread" => {
                     #[allow(non_camel_case_types)]
                     struct UnreadSvc<T: Replication>(pub Arc<T>);
-                    impl<T: Replication> tonic::server::UnaryService<super::UnreadRequest> for UnreadSvc<T> {
+                    impl<
+                        T: Replication,
+                    > tonic::server::UnaryService<super::UnreadRequest>
+                    for UnreadSvc<T> {
                         type Response = super::UnreadReply;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::UnreadRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::UnreadRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Replication>::unread(&inner, request).await };
+                            let fut = async move {
+                                <T as Replication>::unread(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -514,8 +591,14 @@ pub mod replication_server {
                         let method = UnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -524,12 +607,23 @@ pub mod replication_server {
                 "/raftsman.replica.v1.Replication/ReadRange" => {
                     #[allow(non_camel_case_types)]
                     struct ReadRangeSvc<T: Replication>(pub Arc<T>);
-                    impl<T: Replication> tonic::server::UnaryService<super::ReadRangeRequest> for ReadRangeSvc<T> {
+                    impl<
+                        T: Replication,
+                    > tonic::server::UnaryService<super::ReadRangeRequest>
+                    for ReadRangeSvc<T> {
                         type Response = super::ReadRangeReply;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReadRangeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadRangeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Replication>::read_range(&inner, request).await };
+                            let fut = async move {
+                                <T as Replication>::read_range(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -542,20 +636,38 @@ pub mod replication_server {
                         let method = ReadRangeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
