@@ -84,7 +84,6 @@ pub use metrics::{
     AssignedPartitions, BucketMeasures, LedPartition, RemoteMeasures, ReplicaMeasures, ReplicaMetrics, TopicTraffic,
 };
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
-pub use scrub::keys::{HashedRecord, KeyScan};
 pub use raftsman_log::TransactionMarker;
 pub use repair::SkipOutcome;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
@@ -95,6 +94,7 @@ pub use requests::read::{
 };
 pub use requests::rejected_batches::RejectedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
+pub use scrub::keys::{HashedRecord, KeyScan};
 pub use startup::replicas::OpenError;
 pub use streams::service::{LeaderStream, ReplicationService};
 pub use wakes::HeldWakes;

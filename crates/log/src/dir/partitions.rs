@@ -10,6 +10,7 @@ use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError};
 use crate::fs::{DanglingLink, DirectoryEntry};
 use crate::log::{is_replica_file, read_topic_id};
+use crate::storage::LogStorage;
 
 pub(super) const DELETE_SUFFIX: &str = "-delete";
 pub(super) const STRAY_SUFFIX: &str = "-stray";
@@ -34,6 +35,15 @@ impl LogDirectory {
     /// Returns the partitions in the directory, ordered by name, without the metadata log of the controllers.
     pub fn partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
         self.partitions_named(|_| true, partition_of)
+    }
+
+    /// Gives a replica without `partition.metadata` its topic ID back, if its other files record it.
+    pub fn restore_topic_id(&self, replica: &mut PartitionDirectory) -> Result<(), DirectoryError> {
+        if replica.topic_id.is_none() && self.has_records(&replica.path)? {
+            let storage = LogStorage::new(self.fs.clone(), replica.path.as_path());
+            replica.topic_id = crate::log::restore_topic_id(&storage)?;
+        }
+        Ok(())
     }
 
     /// Returns the future replicas, ordered by name: copies of partitions that were moving here from another log

@@ -19,14 +19,25 @@ pub struct Replayed {
 impl LogDirectory {
     /// Replays the previous run's journal into the segments of the replicas in `found`, syncs them and removes the
     /// journal. Call this before taking the clean shutdown marker. An interrupted replay can be repeated. If the
-    /// journal is incomplete or outdated, the directory becomes stale, so that its replicas cannot win an election.
+    /// journal is incomplete or outdated, or continues bytes that are lost, the directory becomes stale, so that its
+    /// replicas cannot win an election.
     ///
     /// # Errors
     /// Fails on an I/O error or a corrupt frame, and then keeps the journal.
     pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
         if let Some(content) = JournalContent::read(&*self.fs, &self.path, self.has_clean_shutdown()?)? {
-            if let Some(defect) = content.defect {
+            let with_id = found.iter().filter_map(|replica| {
+                Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
+            });
+            let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
+            let mut defect = content.defect.map(str::to_owned);
+            for (at, replica) in &replicas {
+                if defect.is_none() && content.has_lost_bytes(&*self.fs, *at, &replica.path)? {
+                    defect = Some(format!("a segment in {} is missing or truncated", replica.path.display()));
+                }
+            }
+            if let Some(defect) = defect {
                 self.mark_stale()?;
                 tracing::error!(
                     directory = %self.path.display(),
@@ -35,10 +46,6 @@ impl LogDirectory {
                 );
                 self.take_clean_shutdown()?;
             }
-            let with_id = found.iter().filter_map(|replica| {
-                Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
-            });
-            let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
             replayed.bytes = match self.write_durably(&content, &replicas) {
                 Err(error) if error.is_out_of_space() => {
                     self.make_space(&content)?;

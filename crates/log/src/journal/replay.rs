@@ -163,6 +163,22 @@ impl JournalContent {
         fs.sync_directory(directory).sync_context(directory)
     }
 
+    /// Returns whether a replica lacks a segment, or the bytes of a segment, that the journal's entries continue.
+    pub(crate) fn has_lost_bytes(
+        &self,
+        fs: &dyn FileSystem,
+        at: TopicIdPartition,
+        directory: &Path,
+    ) -> Result<bool, StorageError> {
+        let lengths = segments_among(&fs.list(directory).context("list", directory)?);
+        let extend = |length: u64, run: &Run| (run.position <= length).then(|| length.max(run.end));
+        Ok(self.segments.get(&at).into_iter().flatten().any(|(base_offset, runs)| match lengths.get(base_offset) {
+            Some(length) => runs.iter().try_fold(*length, extend).is_none(),
+            // Retention may have deleted the segments before the first one.
+            None => lengths.keys().next() < Some(base_offset),
+        }))
+    }
+
     /// Writes a partition's entries into the segments in its directory. Returns the number of bytes written.
     pub(crate) fn write_into(
         &self,

@@ -35,7 +35,7 @@ pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
 pub(crate) use partition_files::{
     base_offset_of, corruption_mark_path, is_replica_file, read_topic_id, segments_among,
 };
-pub(crate) use start_marker::START_PREFIX;
+pub(crate) use start_marker::{START_PREFIX, restore_topic_id};
 
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};
@@ -76,6 +76,8 @@ pub struct Log {
     log_start_offset: Offset,
     /// The file that records the log start offset, if it exists.
     start_marker: Option<start_marker::StartMarker>,
+    /// Whether the log was closed cleanly, and its start marker and leader epochs agreed when it was opened.
+    is_start_confirmed: bool,
     log_end_offset: Offset,
     /// Everything below this offset is durable, in the segments or in the journal.
     flushed_offset: Offset,

@@ -191,7 +191,7 @@ impl Log {
         }
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
-        let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref());
+        let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref(), topic_id);
         start.check(&mut files, recovery_point)?;
         remove_leftovers(&storage, &entries, &files)?;
         let flushed_end = match shutdown {
@@ -243,7 +243,7 @@ impl Log {
             log.check_index_of_closed_log()?;
         }
         log.restore_producers(snapshots_among(&entries))?;
-        start.restore(&mut log, now)?;
+        start.restore(&mut log, shutdown == PreviousShutdown::Clean, now)?;
         // Close the files, because startup opens many logs and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
         log.storage.fs = fs;
@@ -314,6 +314,7 @@ impl Log {
             segments: Vec::new(),
             log_start_offset: 0,
             start_marker: None,
+            is_start_confirmed: false,
             log_end_offset: 0,
             flushed_offset: 0,
             synced_offset: 0,

@@ -9,10 +9,10 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use raftsman_types::{Offset, WallTime};
+use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::Log;
-use super::partition_files::{base_offset_of, read_snapshot, snapshots_among};
+use super::partition_files::{base_offset_of, read_snapshot, snapshots_among, write_topic_id};
 use crate::atomic_file::{move_marker, remove_if_exists};
 use crate::compaction::CleanedFiles;
 use crate::epoch_cache::EpochCache;
@@ -32,20 +32,43 @@ pub(super) struct StartMarker {
     segment: Offset,
     /// Whether Kafka's compaction has left offset gaps between the segments.
     has_gaps: bool,
+    /// Reveals the marker of an earlier topic of the same name. Zero if the log's topic ID was unknown.
+    topic_id: TopicId,
 }
 
 impl StartMarker {
     fn parse(name: &str) -> Option<StartMarker> {
-        let (segment, offset) = name.strip_prefix(START_PREFIX)?.split_once('-')?;
+        let (offsets, topic_id) = name.strip_prefix(START_PREFIX)?.split_once('_')?;
+        let topic_id = TopicId(topic_id.parse().ok()?);
+        let (segment, offset) = offsets.split_once('-')?;
         let has_gaps = offset.ends_with(GAPS_SUFFIX);
         let offset = base_offset_of(offset, if has_gaps { GAPS_SUFFIX } else { "" })?;
-        Some(StartMarker { offset, segment: base_offset_of(segment, "").filter(|base| *base <= offset)?, has_gaps })
+        Some(StartMarker {
+            offset,
+            segment: base_offset_of(segment, "").filter(|base| *base <= offset)?,
+            has_gaps,
+            topic_id,
+        })
     }
 
     fn path(self, storage: &LogStorage) -> PathBuf {
         let suffix = if self.has_gaps { GAPS_SUFFIX } else { "" };
-        storage.directory.join(format!("{START_PREFIX}{:020}-{:020}{suffix}", self.segment, self.offset))
+        storage
+            .directory
+            .join(format!("{START_PREFIX}{:020}-{:020}{suffix}_{}", self.segment, self.offset, self.topic_id))
     }
+}
+
+/// Rebuilds a missing `partition.metadata` from the start marker, unless there is none or several topics have one.
+pub(crate) fn restore_topic_id(storage: &LogStorage) -> Result<Option<TopicId>, StorageError> {
+    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
+    let mut ids = entries.iter().filter_map(|entry| Some(StartMarker::parse(&entry.name)?.topic_id));
+    let Some(id) = ids.next().filter(|id| *id != TopicId::ZERO && ids.all(|other| other == *id)) else {
+        return Ok(None);
+    };
+    write_topic_id(storage, id)?;
+    tracing::warn!(log = %storage.directory.display(), "rebuilt the missing partition.metadata");
+    Ok(Some(id))
 }
 
 /// What the files of a replica, other than its segments, say about the log start offset.
@@ -60,8 +83,14 @@ pub(super) struct RecordedStart<'a> {
 }
 
 impl<'a> RecordedStart<'a> {
-    pub(super) fn new(storage: &'a LogStorage, entries: &'a [DirectoryEntry], epochs: Option<&EpochCache>) -> Self {
+    pub(super) fn new(
+        storage: &'a LogStorage,
+        entries: &'a [DirectoryEntry],
+        epochs: Option<&EpochCache>,
+        topic_id: TopicId,
+    ) -> Self {
         let mut markers: Vec<_> = entries.iter().filter_map(|entry| StartMarker::parse(&entry.name)).collect();
+        markers.retain(|it| it.topic_id == topic_id || [it.topic_id, topic_id].contains(&TopicId::ZERO));
         markers.sort_unstable();
         let first_epoch_start = epochs.and_then(|epochs| epochs.entries().first()).map(|first| first.start_offset);
         let has_no_epochs = epochs.is_some() && first_epoch_start.is_none();
@@ -123,11 +152,17 @@ impl<'a> RecordedStart<'a> {
         Ok(self.must_have_epoch_entry(first)?.then_some(start))
     }
 
-    /// Returns whether Raftsman wrote the log last, and the first segment begins with a batch that has a leader epoch.
+    /// Returns whether `leader-epoch-checkpoint` would have recorded a deletion up to the first segment. Kafka may not
+    /// have written that file in time, and a batch without a leader epoch has no entry.
     fn must_have_epoch_entry(&self, first: Offset) -> Result<bool, StorageError> {
-        let Some(newest) = snapshots_among(self.entries).pop() else { return Ok(false) };
-        Ok(read_snapshot(self.storage, newest)?.is_some_and(|snapshot| snapshot.seal.is_some())
+        Ok(self.is_written_by_raftsman()?.unwrap_or(self.first_epoch_start.is_some())
             && Segment::first_epoch(self.storage, first)?.is_some_and(|epoch| epoch.0 >= 0))
+    }
+
+    /// Returns whether Raftsman rather than Kafka wrote the log last, or `None` if there is no snapshot to tell by.
+    fn is_written_by_raftsman(&self) -> Result<Option<bool>, StorageError> {
+        let Some(newest) = snapshots_among(self.entries).pop() else { return Ok(None) };
+        Ok(Some(read_snapshot(self.storage, newest)?.is_some_and(|snapshot| snapshot.seal.is_some())))
     }
 
     fn base_offsets(&self, suffix: &str) -> impl Iterator<Item = Offset> {
@@ -135,12 +170,15 @@ impl<'a> RecordedStart<'a> {
     }
 
     /// Gives a newly opened log its recorded start offset, and leaves one marker that matches the log.
-    pub(super) fn restore(mut self, log: &mut Log, now: WallTime) -> Result<(), LogError> {
+    pub(super) fn restore(mut self, log: &mut Log, is_clean: bool, now: WallTime) -> Result<(), LogError> {
+        let marked = self.markers.last().map(|marker| marker.offset).or((log.segments.len() == 1).then_some(0));
+        log.is_start_confirmed = is_clean && marked.is_some() && marked == self.first_epoch_start;
         // An unconfirmed marker for another segment may predate a reset of the log, so it must not delete records.
         let of_first = self.markers.first().copied().filter(|marker| marker.segment == log.segments[0].base_offset);
         let start = self.confirmed().or(of_first).map_or(0, |marker| marker.offset.min(log.log_end_offset));
         log.start_marker = self.markers.pop();
-        for outdated in &self.markers {
+        let stored = self.entries.iter().filter_map(|entry| StartMarker::parse(&entry.name));
+        for outdated in stored.filter(|marker| Some(*marker) != log.start_marker) {
             remove_if_exists(&*self.storage.fs, &outdated.path(self.storage))?;
         }
         log.advance_log_start_offset(start, now)?;
@@ -157,6 +195,16 @@ impl<'a> RecordedStart<'a> {
 }
 
 impl Log {
+    /// Returns whether the replica's own files prove that the records below `checkpointed` were never deleted.
+    pub(super) fn contradicts_start(&self, checkpointed: Offset) -> Result<bool, StorageError> {
+        if !self.is_start_confirmed || checkpointed <= self.log_start_offset {
+            return Ok(false);
+        }
+        // Only the checkpoint is reliable in a log that Kafka has closed, and for a start within the first batch.
+        let is_sealed = read_snapshot(&self.storage, self.log_end_offset)?.is_some_and(|it| it.seal.is_some());
+        Ok(is_sealed && !self.read(self.log_start_offset, 1, checkpointed, true).is_ok_and(|read| read.is_empty()))
+    }
+
     /// Records `offset` as the log start offset. The next flush makes that durable. If the log has no marker yet and
     /// a transient error prevents its creation, a later call creates it.
     pub(super) fn record_start(&mut self, offset: Offset) -> Result<(), StorageError> {
@@ -165,7 +213,8 @@ impl Log {
         }
         let holder = self.segments.iter().take_while(|segment| segment.base_offset <= offset).last();
         let segment = holder.map_or(offset, |segment| segment.base_offset);
-        let marker = StartMarker { offset, segment, has_gaps: self.segments.iter().any(|it| it.is_before_gap) };
+        let has_gaps = self.segments.iter().any(|it| it.is_before_gap);
+        let marker = StartMarker { offset, segment, has_gaps, topic_id: self.topic_id };
         if self.start_marker == Some(marker) {
             return Ok(());
         }

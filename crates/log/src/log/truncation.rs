@@ -94,6 +94,11 @@ impl Log {
     /// As for [`Log::advance_log_start_offset`].
     pub fn restore_log_start_offset(&mut self, checkpointed: Offset, now: WallTime) -> Result<(), LogError> {
         match self.accepts_checkpointed_start(checkpointed) {
+            true if self.contradicts_start(checkpointed)? => {
+                tracing::warn!(log = %self.storage.directory.display(), checkpointed, "ignoring a stale entry of log-start-offset-checkpoint: the replica has deleted no records up to it");
+                // Until the next checkpoint, a crash would make the entry look valid.
+                Ok(self.cap_checkpoints(self.synced_offset, self.log_start_offset)?)
+            }
             true => self.advance_log_start_offset(checkpointed.min(self.log_end_offset), now),
             false => Ok(()),
         }

@@ -22,7 +22,12 @@ pub(crate) struct Entry {
 impl Entry {
     /// Whether the entry may be deleted on a full disk. Replaced segments must not keep their replacement from fitting.
     pub fn is_dispensable(&self) -> bool {
-        self.is_redundant || self.files.kind == QuarantineKind::Replaced
+        self.is_redundant || self.awaits_replacement()
+    }
+
+    /// Whether these are the old segments of a replica whose new copy is not complete yet.
+    pub fn awaits_replacement(&self) -> bool {
+        self.files.kind == QuarantineKind::Replaced && self.last_batch.is_none()
     }
 }
 

@@ -212,16 +212,10 @@ impl Partition {
                         send_stream.diverge(key.subscription, epoch, end_offset);
                     }
                 }
-                LeaderEffect::Reject { key, error, log_start_offset } => {
+                LeaderEffect::Reject { key, error, log_start_offset: start } => {
                     if let Some(send_stream) = leader.end(key) {
-                        let producers = producers_for(&state.log, error, log_start_offset);
-                        send_stream.reject_with_producers(
-                            key.subscription,
-                            error,
-                            log_start_offset,
-                            producers,
-                            Some(0),
-                        );
+                        let producers = producers_for(&state.log, error, start);
+                        send_stream.reject_with_producers(key.subscription, error, start, producers, Some(0));
                     }
                 }
                 LeaderEffect::Recopy { key, compacted_upto } => {

@@ -49,7 +49,9 @@ impl ReplicaManager {
         // write them into the new replica.
         let opened = match directory.files.journal().forget(at, Offset::MAX) {
             Ok(()) => {
-                let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
+                let is_found = self.inner.absent.incomplete.contains(&name);
+                let recovery_point = directory.unopened.lock().get(&name).copied().filter(|_| is_found).unwrap_or(0);
+                let flushed_offset = left.map_or(Some(recovery_point), |copy| self.inner.adopt_copy(&copy, &path))?;
                 Log::open(fs, path, at.topic_id, settings.log.clone(), false, flushed_offset, core.wall_time())
             }
             Err(error) => Err(error.into()),

@@ -26,10 +26,8 @@ impl ReplicaManager {
 
     /// How often the quarantine has to be reviewed. `None` if it is empty.
     pub(super) fn review_interval(&self) -> Option<Duration> {
-        let is_being_replaced =
-            |entry: &Entry| entry.files.kind == QuarantineKind::Replaced && entry.last_batch.is_none();
         self.quarantined()
-            .map(|(_, entry)| if is_being_replaced(&entry) { COPY_INTERVAL } else { EXPIRY_INTERVAL })
+            .map(|(_, entry)| if entry.awaits_replacement() { COPY_INTERVAL } else { EXPIRY_INTERVAL })
             .min()
     }
 

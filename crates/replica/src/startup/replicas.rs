@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirectory, PartitionDirectory};
-use raftsman_log::{FlushTicket, LogError};
-use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
+use raftsman_log::{FlushTicket, Log, LogConfig, LogError, LogOpening};
+use raftsman_types::{BrokerEpoch, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::background::checkpoints::write_last_checkpoint;
 use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
@@ -243,8 +243,9 @@ impl OpenedDirectory {
     /// renamed as a stray, and the replica is added to `gone`.
     fn readable(&mut self, files: &LogDirectory) -> Result<Vec<PartitionDirectory>, OpenError> {
         let mut readable = Vec::new();
-        for found in files.partitions()? {
+        for mut found in files.partitions()? {
             let Some(reason) = &found.malformed else {
+                files.restore_topic_id(&mut found)?;
                 readable.push(found);
                 continue;
             };
@@ -262,8 +263,8 @@ impl OpenedDirectory {
 
     /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was interrupted.
     /// A replica without a directory is lost only if it was ever flushed (its recovery point is above 0), because a
-    /// power failure may remove an unflushed one. A directory without a topic id is lost in two cases: it was flushed
-    /// but is now empty, or it has records and the journal may hold more that were not replayed. Otherwise it is
+    /// power failure may remove an unflushed one. A directory without a topic id is lost if it was flushed but is now
+    /// empty or corrupt, or if it has records and the journal may hold more that were not replayed. Otherwise it is
     /// incomplete.
     fn find_gone(
         &mut self,
@@ -279,6 +280,16 @@ impl OpenedDirectory {
             let name = name_of(replica);
             if flushed(&name) && !files.has_records(&replica.path)? {
                 there.remove(&name);
+            } else if let Some(error) = corruption_without_id(files, replica, checkpoints.recovery_points.get(&name))? {
+                let kept = files.set_strays_aside(std::slice::from_ref(&replica.path))?.remove(0);
+                tracing::error!(
+                    replica = %replica.path.display(),
+                    kept = %kept.display(),
+                    "the replica has no partition.metadata, is corrupt, and is renamed; it will be copied from its leader, \
+                     if there is one; to use it, restore that file and give the directory its old name"
+                );
+                tracing::debug!(%error, "the replica could not be opened");
+                self.gone.insert(name);
             } else if unreplayed.contains(&replica.partition) && files.has_records(&replica.path)? {
                 self.gone.insert(name);
             } else {
@@ -288,6 +299,26 @@ impl OpenedDirectory {
         let names = checkpoints.recovery_points.keys().filter(|name| flushed(name) && !there.contains(*name));
         self.gone.extend(names.cloned());
         Ok(())
+    }
+}
+
+/// Checks the records of a replica without a topic id. Such a replica is opened only when the metadata has arrived, and
+/// may have been elected by then.
+fn corruption_without_id(
+    files: &LogDirectory,
+    replica: &PartitionDirectory,
+    recovery_point: Option<&Offset>,
+) -> Result<Option<LogError>, DirectoryError> {
+    if !files.has_records(&replica.path)? {
+        return Ok(None);
+    }
+    let fs = Arc::clone(files.file_system());
+    // The broker's limit is not known here, and must not evict producers.
+    let config = LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() };
+    let recovery_point = recovery_point.copied().unwrap_or(LogOpening::NO_RECOVERY_POINT);
+    match Log::open(fs, replica.path.clone(), TopicId::ZERO, config, false, recovery_point, WallTime(0)) {
+        Err(LogError::Storage(error)) => Err(error.into()),
+        opened => Ok(opened.err()),
     }
 }
 

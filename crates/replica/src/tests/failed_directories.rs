@@ -349,6 +349,17 @@ fn a_replica_with_an_unknown_topic_id_does_not_replace_a_missing_one() {
 }
 
 #[test]
+fn a_replica_that_lacks_its_topic_id_and_some_records_does_not_lead() {
+    let mut rig = with_records();
+    let place = rig.path("a").join("orders-0");
+    std::fs::remove_file(place.join("partition.metadata")).unwrap();
+    std::fs::File::options().write(true).open(place.join("00000000000000000000.log")).unwrap().set_len(30).unwrap();
+    let node = rig.start(&["a", "b"]);
+    assert_eq!((node.append(0), node.append(1)), (Err(AppendError::NotLeaderOrFollower), Ok(1)));
+    assert!(node.0.shutdown());
+}
+
+#[test]
 fn an_interrupted_creation_is_completed() {
     let mut rig = with_records();
     std::fs::remove_file(rig.path("a").join("orders-0/partition.metadata")).unwrap();

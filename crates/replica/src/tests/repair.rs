@@ -368,3 +368,14 @@ fn a_repair_that_does_not_fit_leaves_the_reserve_free_and_keeps_handing_over() {
     memory.set_capacity(None);
     await_repairs(&cluster, 1, 1);
 }
+
+#[test]
+fn a_replica_without_its_oldest_files_is_repaired_in_place() {
+    let mut cluster = filled(2, &[]);
+    cluster.stop(2);
+    fs::remove_file(segment(&cluster, 2, 0)).unwrap();
+    fs::remove_file(cluster.path(2).join("orders-0/partition.metadata")).unwrap();
+    cluster.boot(2);
+    await_repairs(&cluster, 2, 1);
+    assert_eq!(read_from(&cluster, 2), values(0..=RECORDS));
+}

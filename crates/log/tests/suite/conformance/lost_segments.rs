@@ -6,7 +6,7 @@ use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{LogConfig, LogError, LogOpening, PreviousShutdown};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Uuid, WallTime};
 
 use super::repair::{END, filled, open_for_repair, scanned};
 use super::rig::{DIRECTORY, NOW, Rig, marker, small_segments, stored_batch};
@@ -31,7 +31,7 @@ fn skip(rig: &mut Rig, base_offset: Offset) {
 
 #[test]
 fn the_loss_of_the_oldest_segment_is_found_without_a_marker() {
-    for also_lost in [MARKER, "leader-epoch"] {
+    for also_lost in [MARKER, "leader-epoch", ".snapshot"] {
         let rig = filled();
         remove(&rig, MARKER);
         remove(&rig, also_lost);
@@ -127,4 +127,21 @@ fn a_transaction_whose_outcome_is_lost_stays_hidden_after_a_skip() {
     assert_eq!(rig.log.aborted_transactions(0, 1).unwrap_err().corrupt_segment(), Some(0));
     skip(&mut rig, 0);
     assert_eq!((rig.log.aborted_transactions(0, 1).unwrap(), rig.log.last_stable_offset()), (aborted, 3));
+}
+
+#[test]
+fn the_log_start_of_an_earlier_topic_deletes_nothing() {
+    for batches in [3, 20] {
+        let mut rig = Rig::new(small_segments());
+        rig.append_batches(batches, 2);
+        super::compaction::flush_and_checkpoint(&mut rig.log);
+        let stale = format!("{MARKER}{:020}-{:020}_{}", 0, 4, Uuid([9; 16]));
+        rig.replace(&stale, b"");
+        rig.restart();
+        rig.log.restore_log_start_offset(4, NOW).unwrap();
+        rig.fs.crash();
+        rig.open_again(false, rig.log.recovery_point());
+        rig.log.restore_log_start_offset(4, NOW).unwrap();
+        assert_eq!((rig.log.log_start_offset(), rig.file_names(&stale).len()), (0, 0));
+    }
 }

@@ -55,26 +55,31 @@ fn segments_are_deleted_by_the_age_of_their_newest_record() {
 
 #[test]
 fn a_checkpointed_start_applies_only_to_the_same_log() {
+    // After a clean shutdown, the log's own files would take precedence.
+    let restart_after_kill = |rig: &mut Rig| {
+        rig.fs.kill();
+        rig.open_again(false, rig.log.recovery_point());
+    };
     let mut rig = Rig::new(small_segments());
     rig.append_batches(10, 2);
     // Until this log's first checkpoint, the start offset in the checkpoint file is ignored, because it may belong to
     // an earlier partition of the same name.
-    rig.restart();
+    restart_after_kill(&mut rig);
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);
     rig.log.on_recovery_point_checkpointed(20).expect("noted");
-    rig.restart();
+    restart_after_kill(&mut rig);
     rig.log.restore_log_start_offset(7, NOW).expect("restored");
     assert_eq!(rig.log.log_start_offset(), 7);
     // Reset the log, as a follower does before it copies its leader's log again. The log start offset that was
     // checkpointed before the reset (7) must then be ignored.
     rig.log.reset_to(0).expect("emptied");
     rig.append_batches(10, 2);
-    rig.restart();
+    restart_after_kill(&mut rig);
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);
     rig.log.on_recovery_point_checkpointed(20).expect("noted");
-    rig.restart();
+    restart_after_kill(&mut rig);
     rig.log.restore_log_start_offset(50, NOW).expect("at most to the end");
     assert_eq!(rig.log.log_start_offset(), 20);
 }

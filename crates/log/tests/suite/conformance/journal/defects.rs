@@ -105,3 +105,18 @@ fn an_old_journal_never_changes_newer_segments() {
         assert!(segments() == before && journal_files(&fs).is_empty(), "{case}");
     }
 }
+
+#[test]
+fn a_lost_segment_that_the_journal_continues_makes_the_directory_stale() {
+    for is_removed in [false, true] {
+        let World { fs, .. } = World::journalled();
+        fs.crash();
+        let path = Path::new("/data/t-0/00000000000000000000.log");
+        if is_removed {
+            fs.remove_file(path).expect("removed")
+        } else {
+            put(&fs, path, b"")
+        }
+        assert_eq!(restart(&fs), (true, 4));
+    }
+}
