@@ -57,7 +57,7 @@ pub fn agree(ours: &BatchHeader, theirs: &BatchHeader, is_compacted: bool) -> bo
     } else if is_original(ours) && is_original(theirs) {
         ours.crc == theirs.crc
     } else {
-        // Compaction leaves empty batches without a producer at the boundaries of leader epochs.
+        // Compaction leaves empty batches without a producer at the boundaries of leader epochs and segments.
         let is_placeholder = |header: &BatchHeader| header.record_count == 0 && !header.has_producer_id();
         producer(ours) == producer(theirs) || is_placeholder(ours) || is_placeholder(theirs)
     }

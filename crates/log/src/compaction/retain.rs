@@ -92,10 +92,11 @@ impl RetentionRules<'_> {
     /// Decides what to keep of a batch that has no records left.
     fn retain_header(&self, batch: &RecordBatch, context: BatchContext) -> Retained {
         let header = batch.header();
-        let kept = if self.keeps_header(batch) || context.ends_group {
+        let needs_marker = header.is_transactional() && !header.is_control();
+        let kept = if self.keeps_header(batch) || (context.ends_group && !needs_marker) {
             *header
-        } else if context.bounds_epoch {
-            // This batch stays indefinitely. With a producer ID, it would keep its transaction's marker from expiring.
+        } else if context.bounds_epoch || context.ends_group {
+            // This batch may stay indefinitely. With a producer ID, it would keep its marker from expiring.
             BatchHeader {
                 attributes: 0,
                 producer_id: ProducerId::NONE,
@@ -262,6 +263,17 @@ mod tests {
         let context = BatchContext { ends_group: true, ..BatchContext::default() };
         let left = part(retain(&newer, 0, None, &batch(10, &[("a", Some("1"))]), context));
         assert_eq!((left.header().record_count, left.last_offset()), (0, 10));
+    }
+
+    #[test]
+    fn a_header_that_only_marks_a_boundary_belongs_to_no_transaction() {
+        let builder = BatchBuilder::new(Compression::None).producer(ProducerId(1), ProducerEpoch(0), 0);
+        let data = at(10, &builder.transactional(true).append(5, Some(b"a"), None, &[]).build(0, LeaderEpoch(0)));
+        for ends_group in [false, true] {
+            let context = BatchContext { is_obsolete: true, ends_group, bounds_epoch: !ends_group };
+            let left = part(retain(&keys(&[]), 0, None, &data, context));
+            assert!(!left.header().is_transactional() && left.last_offset() == 10);
+        }
     }
 
     #[test]
