@@ -52,6 +52,8 @@ enum Step {
     Stop,
     Unassign,
     ReplaceDisk,
+    /// The leader compacts repeatedly, and then a new copy of its log takes over.
+    MoveLeader,
     CatchUp {
         reads: usize,
     },
@@ -81,6 +83,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => Just(Step::Stop),
         2 => Just(Step::Unassign),
         2 => Just(Step::ReplaceDisk),
+        3 => Just(Step::MoveLeader),
         6 => prop_oneof![1usize..6, Just(usize::MAX)].prop_map(|reads| Step::CatchUp { reads }),
         3 => any::<bool>().prop_map(|is_clean| Step::Restart { is_clean }),
         2 => any::<u64>().prop_map(|mask| Step::LoseDerivedFiles { mask }),

@@ -87,6 +87,12 @@ impl Partition {
             Step::ReplaceDisk if is_follower && self.uses(Feature::ReplacedDisk) => {
                 self.replicas[i] = Replica::new(&self.config, Membership::Lagging);
             }
+            Step::MoveLeader if is_follower && self.uses(Feature::Reassignment) => {
+                self.replicas[i] = Replica::new(&self.config, Membership::Unassigned);
+                self.expire(self.leader);
+                self.follow(i, usize::MAX);
+                self.elect(i, false);
+            }
             Step::CatchUp { reads } if !is_in_sync => self.follow(i, reads),
             Step::Restart { is_clean } => self.restart(i, is_clean, 0),
             Step::LoseDerivedFiles { mask } if self.uses(Feature::Corruption) => self.restart(i, mask % 2 == 0, mask),
