@@ -81,18 +81,25 @@ impl Log {
             // If the file ends early, several segments may be lost, and an empty seal describes only the last one.
             return Ok(seal.length > 0 || !segment.visit_headers(&self.storage, |_| ())?);
         }
-        self.has_first_abort_marker(segment)
+        self.has_abort_markers(segment)
     }
 
-    /// Detects an index and a snapshot that both predate a compaction, which removes the oldest markers first. An entry
-    /// without its marker would hide the producer's later, committed records.
-    fn has_first_abort_marker(&self, segment: &Segment) -> Result<bool, StorageError> {
-        let mut first = None;
+    /// Detects an index and a snapshot that both predate a compaction. An entry without its marker would hide the
+    /// producer's later, committed records. Unless the log is known to be compacted, only the first entry is checked.
+    fn has_abort_markers(&self, segment: &Segment) -> Result<bool, StorageError> {
+        let mut outcome = Ok(true);
         let _ = segment.transactions.visit_from(&self.storage, segment.base_offset, 0, |entry| {
-            first = Some(entry.last_offset);
-            ControlFlow::Break(())
+            outcome = self.has_marker_at(segment, entry.last_offset);
+            if self.was_compacted && matches!(outcome, Ok(true)) {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
         })?;
-        let Some(offset) = first else { return Ok(true) };
+        outcome
+    }
+
+    fn has_marker_at(&self, segment: &Segment, offset: Offset) -> Result<bool, StorageError> {
         let file = segment.reader(&self.storage).map_err(FindError::Storage);
         match file.and_then(|file| segment.find(&self.storage, &*file, offset)) {
             Ok(found) => Ok(found.is_some_and(|it| it.header.base_offset == offset && it.header.record_count > 0)),
