@@ -101,8 +101,11 @@ impl Partition {
     /// start offset, whose epoch is not checked.
     pub fn has_committed(&self, offset: Offset, epoch: LeaderEpoch) -> bool {
         let state = self.state.lock();
+        // A copy of a compacted log can begin with a gap, which belongs to its oldest epoch.
+        let is_known = |epoch| state.log.known_end_offset_for(epoch).is_some();
+        let oldest = || (is_known(epoch) && !is_known(LeaderEpoch(epoch.0 - 1))).then_some(epoch);
         offset < state.high_watermark
-            && (offset < state.log.log_start_offset() || state.log.epoch_of(offset) == Some(epoch))
+            && (offset < state.log.log_start_offset() || state.log.epoch_of(offset).or_else(oldest) == Some(epoch))
     }
 
     /// Makes a corrupt follower stop following, so that it cannot join the ISR while its files are replaced with a new

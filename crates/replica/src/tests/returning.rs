@@ -89,14 +89,13 @@ fn kept(cluster: &Cluster, id: i32) -> Vec<String> {
     kept
 }
 
-/// Kills broker 3 while its log has a live key and two open transactions. Then deletes the key and ends both
+/// Stops broker 3 while its log has a live key and two open transactions. Then deletes the key and ends both
 /// transactions.
 fn leave_early(cluster: &mut Cluster) {
     put(cluster, None, "deleted", Some("old"));
     put(cluster, Some(1), "aborted", Some("old"));
     put(cluster, Some(2), "committed", Some("old"));
-    cluster.kill(3);
-    cluster.controller.fence(&[3]);
+    stop(cluster, 3);
     put(cluster, None, "deleted", None);
     for (id, commit) in [(1, false), (2, true)] {
         write(cluster, |timestamp| end_transaction_marker(ProducerId(id), ProducerEpoch(1), commit, 0, timestamp));
