@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use raftsman_testkit::{timed_out, wait_until};
+use raftsman_testkit::{repository, timed_out, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -28,7 +28,11 @@ pub struct Browser {
 impl Browser {
     pub fn start() -> Browser {
         let profile = tempfile::tempdir().expect("a temporary folder can be made");
+        let (source, library) = (repository().join("tests/compat/no_netlink.c"), profile.path().join("no_netlink.so"));
+        let flags = ["-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"];
+        assert!(Command::new("cc").args(flags).args([&library, &source]).status().is_ok_and(|it| it.success()));
         let mut command = Command::new("sh");
+        command.env("LD_PRELOAD", library);
         // The browser expects its pipes as file descriptors 3 and 4.
         command.args(["-c", "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1", "sh", "chromium"]);
         command.args(["--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run"]);
@@ -182,6 +186,9 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("the browser has reported: {:#?}", self.complaints);
+        }
         // The browser ends when its command pipe is closed.
         drop(self.requests.take());
         // If it has ended already, there is nothing to do.
