@@ -132,7 +132,7 @@ pub struct Voter {
 /// controllers grows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftTimings {
-    /// The interval between the leader's heartbeats. It is also the timeout of one AppendEntries request.
+    /// Two thirds of the interval between the leader's heartbeats. A longer round trip extends the timeouts.
     pub heartbeat_ms: u64,
     /// The lower bound of the randomized election timeout. An election starts without this timeout if a broken
     /// connection reveals the leader's failure.

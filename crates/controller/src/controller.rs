@@ -276,12 +276,9 @@ impl RaftThread {
         tasks.spawn(boxed(survey));
         tasks.spawn(boxed(quorum.clone().watch_leaders()));
         tasks.spawn(boxed(quorum.clone().watch_store()));
-        tasks.spawn(boxed(quorum.clone().watch_pauses()));
-        let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);
-        tasks.spawn(boxed(quorum.clone().send_heartbeats(heartbeat * 3 / 2)));
+        tasks.spawn(boxed(quorum.clone().run_succession()));
         tasks.spawn(boxed(quorum.clone().measure_distances()));
         tasks.spawn(boxed(quorum.clone().measure_flush_times()));
-        tasks.spawn(boxed(quorum.clone().elect_after_lost_leadership()));
         tasks.spawn(boxed(quorum.clone().maintain_membership()));
         tasks.spawn(boxed(quorum.clone().keep_verifying()));
         tasks.spawn(boxed(quorum.clone().keep_acknowledgements()));

@@ -6,10 +6,10 @@
 //!
 //! # Rules for changes to `raft`
 //!
-//! - When the leader dies, every voter starts one election, because voting for itself stops a voter from honoring the
-//!   dead leader's lease. Only the voter with the best log retries, with exponential backoff. If all voters retried, a
-//!   candidate with a shorter log and a higher id would keep overriding the best candidate. Without the backoff, each
-//!   election would cancel the previous one while its votes are still being flushed.
+//! - Nothing may rely on the leader's lease, because `quorum/succession.rs` ends it early. Confirm the leadership with
+//!   a majority instead.
+//! - A new kind of request between controllers is a new method, never a flag. An earlier release would ignore the flag,
+//!   and for example take a pre-vote for a vote.
 //! - If a different Raft member responds at the leader's address, and this node was connected to the leader before, the
 //!   leader is dead. A controller that restarts with an empty disk responds, but as a new member.
 //! - openraft assumes that no member loses an entry or a vote. After such a loss, it fails an assertion in debug
@@ -17,12 +17,7 @@
 //!   first, and no controller starts as a leader.
 //! - Connections from other nodes run on Raft's thread. Decisions and Kafka clients run on other
 //!   threads, so that they never delay a vote.
-//! - A large AppendEntries request continues past its deadline, the heartbeat interval of 100 ms:
-//!   openraft's retry awaits the first attempt. The request must still arrive before the follower
-//!   starts an election. A topic with 10,000 partitions takes 1 MB at replication factor 3, so
-//!   links below 20 Mbit/s need a higher `controller.quorum.fetch.timeout.ms`.
-//! - openraft's clock is slowed down between distant controllers (`pace.rs`). This is needed because openraft's
-//!   timeouts are fixed at startup, and an append that takes longer than a heartbeat interval is never acknowledged.
+//! - openraft's clock is slowed down between distant controllers (`pace.rs`), because its lease is fixed at startup.
 //! - Stored values stay below 4 KiB. A sled page holds up to 20 values, and pages over 128 KiB go
 //!   into separate files (`blobs/`) that are not flushed. A store with larger values is rewritten
 //!   when it is opened.

@@ -35,6 +35,8 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.controller.v1.Controller/CheckDeletion", ClusterAction),
     ("/raftsman.raft.v1.Raft/AppendEntries", ClusterAction),
     ("/raftsman.raft.v1.Raft/Vote", ClusterAction),
+    ("/raftsman.raft.v1.Raft/PreVote", ClusterAction),
+    ("/raftsman.raft.v1.Raft/TransferLeader", ClusterAction),
     ("/raftsman.raft.v1.Raft/InstallSnapshot", ClusterAction),
     ("/raftsman.raft.v1.Raft/Stand", ClusterAction),
     ("/raftsman.raft.v1.Raft/LogPosition", ClusterAction),

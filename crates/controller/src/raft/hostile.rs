@@ -16,7 +16,7 @@ use super::types::convert::{
     append_from_pb, append_reply_from_pb, entry_to_pb, member_from_pb, snapshot_meta_from_pb, vote_reply_from_pb,
     vote_request_from_pb,
 };
-use super::types::{EncodedEntry, Entry, LogId, SnapshotMeta};
+use super::types::{EncodedEntry, Entry, SnapshotMeta, log_id_at};
 
 /// The log index under which the fuzzed values are stored and read.
 const INDEX: u64 = 9;
@@ -65,7 +65,7 @@ pub(crate) fn message(kind: u8, bytes: Bytes) {
     // Errors are ignored: malformed input may be rejected, but must not cause a panic.
     match kind % 6 {
         0 => drop(pb::AppendEntriesRequest::decode(bytes).map(append_from_pb)),
-        1 => drop(pb::AppendEntriesReply::decode(bytes).map(|m| append_reply_from_pb(&m))),
+        1 => drop(pb::AppendEntriesReply::decode(bytes).map(|m| append_reply_from_pb(&m, None, None))),
         2 => drop(pb::VoteRequest::decode(bytes).map(|m| vote_request_from_pb(&m))),
         3 => drop(pb::VoteReply::decode(bytes).map(|m| vote_reply_from_pb(&m))),
         4 => drop(pb::SnapshotMeta::decode(bytes).map(|m| snapshot_meta_from_pb(&m))),
@@ -81,7 +81,7 @@ pub(crate) fn examples() -> (Vec<u8>, Vec<Vec<u8>>) {
     let image = MetadataImage::from_snapshot(3, records.clone());
     let snapshot = snapshot_file::encode(&SnapshotMeta::default(), &image);
     let batch = metadata::Batch::from(&MetadataEntry { base_version: 0, records: records.to_vec() });
-    let log_id = LogId::new(openraft::CommittedLeaderId::new(4, 1), INDEX);
+    let log_id = log_id_at(4, 1, INDEX);
     let entry = Entry { log_id, payload: EntryPayload::Normal(EncodedEntry(batch.to_bytes())) };
     let values = seal_chunks(INDEX, 4, &entry_to_pb(&entry).encode_to_vec()).expect("a short entry");
     (snapshot, values)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use openraft::ReadPolicy;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, CollectMap, WallTime};
 use tokio::time::timeout;
@@ -37,6 +38,6 @@ impl Quorum {
     /// Asks a majority to confirm that this controller is still the leader. On success, this controller's metadata
     /// image contains everything that was committed before the call.
     pub async fn confirm_leadership(&self) -> bool {
-        matches!(timeout(TIMEOUT, self.raft.ensure_linearizable()).await, Ok(Ok(_)))
+        matches!(timeout(TIMEOUT, self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await, Ok(Ok(_)))
     }
 }

@@ -1,9 +1,9 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use futures::{Stream, StreamExt};
-use openraft::error::{InstallSnapshotError, RaftError};
-use openraft::raft::{AppendEntriesResponse, InstallSnapshotRequest};
+use futures::Stream;
+use openraft::raft::{AppendError, TransferLeaderRequest};
+use parking_lot::Mutex;
 use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
@@ -12,24 +12,27 @@ use tonic::{Request, Response, Status};
 
 use super::membership::changes::JoinOutcome;
 use super::network::peers::MAX_MESSAGE_BYTES;
+use super::network::snapshot_receiver::SnapshotReceiver;
 use super::quorum::Quorum;
 use super::quorum::catch_up::CatchUp;
-use super::types::RaftId;
 use super::types::convert::{
-    acknowledged_from_pb, append_from_pb, append_reply_to_pb, log_id_to_pb, member_from_pb, member_to_pb, node_to_pb,
-    required_vote, snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
+    acknowledged_from_pb, append_from_pb, append_reply_to_pb, log_id_from_pb, log_id_to_pb, member_from_pb,
+    member_to_pb, node_to_pb, required_vote, snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
 };
+use super::types::{RaftId, Snapshot};
 
 /// Handles the requests of other controllers.
 pub(crate) struct RaftService {
     quorum: Arc<Quorum>,
+    snapshot: Mutex<SnapshotReceiver>,
 }
 
 impl RaftService {
     pub fn server(quorum: Arc<Quorum>) -> Authorized<RaftServer<RaftService>> {
         let feed = quorum.feed().clone();
         let authorizer = quorum.authorizer.clone();
-        let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
+        let service = RaftService { quorum, snapshot: Mutex::default() };
+        let server = RaftServer::new(service).max_decoding_message_size(MAX_MESSAGE_BYTES);
         // Authorize with the stored ACLs even before this controller has caught up. Otherwise the other controllers
         // would have no permissions at startup, and no quorum could form.
         Authorized::new(server, authorizer, move || Arc::new(feed.image()))
@@ -58,12 +61,7 @@ impl RaftService {
     fn describe(&self, committed: Option<pb::Checkpoint>) -> Result<pb::Member, Status> {
         let quorum = &self.quorum;
         let binding = quorum.identity.binding();
-        let leader = {
-            let metrics = quorum.metrics().borrow().clone();
-            metrics
-                .current_leader
-                .and_then(|id| metrics.membership_config.membership().get_node(&id).map(|node| member_to_pb(id, node)))
-        };
+        let leader = quorum.leader().map(|(id, node)| member_to_pb(id, &node));
         let pristine = quorum.is_pristine().map_err(|e| Status::unavailable(e.to_string()))?;
         let listed = if pristine { quorum.address_book.initial_voters().clone() } else { quorum.address_book.listed() };
         Ok(pb::Member {
@@ -113,12 +111,12 @@ impl raft_server::Raft for RaftService {
             request.prev_log_id.into_iter().chain(request.entries.iter().map(|it| it.log_id)).collect();
         let checked = self.quorum.check_leader(request.vote, &log_ids, acknowledged).await;
         if let Some(vote) = checked.map_err(Status::unavailable)? {
-            return Ok(Response::new(append_reply_to_pb(&AppendEntriesResponse::HigherVote(vote))));
+            return Ok(Response::new(append_reply_to_pb(&Err(AppendError::HigherVote(vote)))));
         }
         self.quorum.identity.adopt_reformed_at(reformed_at_ms).map_err(|e| Status::unavailable(e.to_string()))?;
         let target = CatchUp::target_of(&request);
         let reply = self.quorum.raft.append_entries(request).await.map_err(stopped)?;
-        if let (Some(index), AppendEntriesResponse::Success) = (target, &reply) {
+        if let (Some(index), Ok(_)) = (target, &reply) {
             self.quorum.catch_up.offer_target(index);
         }
         Ok(Response::new(append_reply_to_pb(&reply)))
@@ -135,6 +133,26 @@ impl raft_server::Raft for RaftService {
         Ok(Response::new(vote_reply_to_pb(&reply)))
     }
 
+    async fn pre_vote(&self, request: Request<pb::VoteRequest>) -> Result<Response<pb::VoteReply>, Status> {
+        self.check(request.get_ref().envelope.as_ref())?;
+        let request = vote_request_from_pb(request.get_ref()).map_err(|e| malformed(&e))?;
+        self.quorum.check_candidate(&request).await.map_err(Status::unavailable)?;
+        let reply = self.quorum.raft.pre_vote(request).await.map_err(stopped)?;
+        Ok(Response::new(vote_reply_to_pb(&reply)))
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<pb::TransferLeaderRequest>,
+    ) -> Result<Response<pb::Blank>, Status> {
+        self.check(request.get_ref().envelope.as_ref())?;
+        let pb::TransferLeaderRequest { leader, successor, last_log_id, .. } = request.into_inner();
+        let leader = required_vote(leader.as_ref()).map_err(|e| malformed(&e))?;
+        let transfer = TransferLeaderRequest::new(leader, successor, last_log_id.as_ref().map(log_id_from_pb));
+        self.quorum.accept_transfer(transfer).await.map_err(Status::cancelled)?;
+        Ok(Response::new(pb::Blank {}))
+    }
+
     async fn install_snapshot(
         &self,
         request: Request<pb::InstallSnapshotRequest>,
@@ -142,51 +160,36 @@ impl raft_server::Raft for RaftService {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = request.into_inner();
         let meta = request.meta.as_ref().ok_or_else(|| malformed(&ConvertError::Missing("meta")))?;
-        let part = InstallSnapshotRequest {
-            vote: required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?,
-            meta: snapshot_meta_from_pb(meta).map_err(|e| malformed(&e))?,
-            offset: request.offset,
-            data: request.data.into(),
-            done: request.done,
-        };
-        let checked = self.quorum.check_leader(part.vote, part.meta.last_log_id.as_slice(), []).await;
-        if let Some(vote) = checked.map_err(Status::unavailable)? {
-            return Ok(Response::new(pb::InstallSnapshotReply {
-                vote: Some(vote_to_pb(&vote)),
-                expected_offset: None,
-            }));
+        let (id, meta) = (&meta.id, snapshot_meta_from_pb(meta).map_err(|e| malformed(&e))?);
+        let mut vote = required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?;
+        let checked = self.quorum.check_leader(vote, meta.last_log_id.as_slice(), []).await;
+        let own_vote = checked.map_err(Status::unavailable)?.unwrap_or_else(|| self.quorum.metrics().borrow().vote);
+        if own_vote > vote {
+            vote = own_vote;
+        } else if !self.snapshot.lock().add(id, request.offset, &request.data) {
+            return Ok(Response::new(pb::InstallSnapshotReply { vote: None, expected_offset: Some(0) }));
+        } else if request.done {
+            let snapshot = Snapshot { meta, snapshot: self.snapshot.lock().finish() };
+            vote = self.quorum.raft.install_full_snapshot(vote, snapshot).await.map_err(stopped)?.vote;
         }
-        match self.quorum.raft.install_snapshot(part).await {
-            Ok(reply) => Ok(Response::new(pb::InstallSnapshotReply {
-                vote: Some(vote_to_pb(&reply.vote)),
-                expected_offset: None,
-            })),
-            Err(RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch))) => {
-                let expected_offset = Some(mismatch.expect.offset);
-                Ok(Response::new(pb::InstallSnapshotReply { vote: None, expected_offset }))
-            }
-            Err(RaftError::Fatal(fatal)) => Err(stopped(fatal)),
-        }
+        Ok(Response::new(pb::InstallSnapshotReply { vote: Some(vote_to_pb(&vote)), expected_offset: None }))
     }
 
     /// Opens a stream that stays open while this process runs. Followers use it to detect the leader's failure.
     async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<StandingStream>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
-        let reports = self.quorum.starvation_reports().map(|()| Ok(pb::Standing { is_short_of_cpu: true }));
-        Ok(Response::new(Box::pin(reports)))
+        Ok(Response::new(Box::pin(futures::stream::pending())))
     }
 
     async fn log_position(
         &self,
         request: Request<pb::LogPositionRequest>,
     ) -> Result<Response<pb::LogPositionReply>, Status> {
-        self.check(request.get_ref().envelope.as_ref())?;
-        if self.quorum.metrics().borrow().current_leader == Some(request.get_ref().dead_leader) {
-            self.quorum.leader_suspected.notify_one();
-        }
+        let sender = self.check(request.get_ref().envelope.as_ref())?;
+        self.quorum.note_lost_leader(sender, request.get_ref().dead_leader);
         let last_log_id = self.quorum.last_log_id().as_ref().map(log_id_to_pb);
         let flush_ms = self.quorum.log.expected_flush_time().as_millis() as u64;
-        Ok(Response::new(pb::LogPositionReply { last_log_id, flush_ms }))
+        Ok(Response::new(pb::LogPositionReply { last_log_id, flush_ms, fitness: self.quorum.fitness().into() }))
     }
 
     async fn describe_member(

@@ -141,6 +141,21 @@ pub struct VoteRequest {
     pub vote: ::core::option::Option<BallotVote>,
     #[prost(message, optional, tag = "3")]
     pub last_log_id: ::core::option::Option<LogId>,
+    /// The leader that the candidate succeeds. That leader's lease does not prevent the vote.
+    #[prost(message, optional, tag = "4")]
+    pub transfer_from: ::core::option::Option<BallotVote>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TransferLeaderRequest {
+    #[prost(message, optional, tag = "1")]
+    pub envelope: ::core::option::Option<Envelope>,
+    #[prost(message, optional, tag = "2")]
+    pub leader: ::core::option::Option<BallotVote>,
+    #[prost(uint64, tag = "3")]
+    pub successor: u64,
+    /// The successor must have this entry before it starts an election.
+    #[prost(message, optional, tag = "4")]
+    pub last_log_id: ::core::option::Option<LogId>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VoteReply {
@@ -180,11 +195,7 @@ pub struct StandRequest {
     pub envelope: ::core::option::Option<Envelope>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct Standing {
-    /// The sender has been paused repeatedly. If it is the leader, its followers should replace it.
-    #[prost(bool, tag = "1")]
-    pub is_short_of_cpu: bool,
-}
+pub struct Standing {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LogPositionRequest {
     #[prost(message, optional, tag = "1")]
@@ -200,6 +211,8 @@ pub struct LogPositionReply {
     /// How long a flush of the member's store currently takes. 0 from release 0.2.0.
     #[prost(uint64, tag = "2")]
     pub flush_ms: u64,
+    #[prost(enumeration = "Fitness", tag = "3")]
+    pub fitness: i32,
 }
 /// The newest committed entry that a member is known to have had on its disk. Also stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -331,6 +344,46 @@ pub struct JoinReply {
     /// The leader, if the receiver is not the leader and knows it.
     #[prost(message, optional, tag = "3")]
     pub leader: ::core::option::Option<MemberNode>,
+}
+/// How well a voter could lead, from worst to best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Fitness {
+    /// The voter's release has no leadership transfer.
+    Unknown = 0,
+    /// Its disk is stalled, or it must not be a candidate.
+    Unable = 1,
+    /// It is demoted or short of CPU, or the brokers recently did not reach it.
+    Impaired = 2,
+    /// Its process was recently paused.
+    Paused = 3,
+    Healthy = 4,
+}
+impl Fitness {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unknown => "FITNESS_UNKNOWN",
+            Self::Unable => "FITNESS_UNABLE",
+            Self::Impaired => "FITNESS_IMPAIRED",
+            Self::Paused => "FITNESS_PAUSED",
+            Self::Healthy => "FITNESS_HEALTHY",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "FITNESS_UNKNOWN" => Some(Self::Unknown),
+            "FITNESS_UNABLE" => Some(Self::Unable),
+            "FITNESS_IMPAIRED" => Some(Self::Impaired),
+            "FITNESS_PAUSED" => Some(Self::Paused),
+            "FITNESS_HEALTHY" => Some(Self::Healthy),
+            _ => None,
+        }
+    }
 }
 /// How a log relates to another member's `Checkpoint`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -490,6 +543,50 @@ pub mod raft_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("raftsman.raft.v1.Raft", "Vote"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Asks whether the receiver would grant a vote, and changes nothing. Since release 0.4.0.
+        pub async fn pre_vote(
+            &mut self,
+            request: impl tonic::IntoRequest<super::VoteRequest>,
+        ) -> std::result::Result<tonic::Response<super::VoteReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.raft.v1.Raft/PreVote",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("raftsman.raft.v1.Raft", "PreVote"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The leader names its successor. Since release 0.4.0.
+        pub async fn transfer_leader(
+            &mut self,
+            request: impl tonic::IntoRequest<super::TransferLeaderRequest>,
+        ) -> std::result::Result<tonic::Response<super::Blank>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.raft.v1.Raft/TransferLeader",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("raftsman.raft.v1.Raft", "TransferLeader"));
             self.inner.unary(req, path, codec).await
         }
         /// One part of a snapshot, in order.
@@ -662,6 +759,16 @@ pub mod raft_server {
             &self,
             request: tonic::Request<super::VoteRequest>,
         ) -> std::result::Result<tonic::Response<super::VoteReply>, tonic::Status>;
+        /// Asks whether the receiver would grant a vote, and changes nothing. Since release 0.4.0.
+        async fn pre_vote(
+            &self,
+            request: tonic::Request<super::VoteRequest>,
+        ) -> std::result::Result<tonic::Response<super::VoteReply>, tonic::Status>;
+        /// The leader names its successor. Since release 0.4.0.
+        async fn transfer_leader(
+            &self,
+            request: tonic::Request<super::TransferLeaderRequest>,
+        ) -> std::result::Result<tonic::Response<super::Blank>, tonic::Status>;
         /// One part of a snapshot, in order.
         async fn install_snapshot(
             &self,
@@ -859,6 +966,94 @@ pub mod raft_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = VoteSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/raftsman.raft.v1.Raft/PreVote" => {
+                    #[allow(non_camel_case_types)]
+                    struct PreVoteSvc<T: Raft>(pub Arc<T>);
+                    impl<T: Raft> tonic::server::UnaryService<super::VoteRequest>
+                    for PreVoteSvc<T> {
+                        type Response = super::VoteReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::VoteRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Raft>::pre_vote(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = PreVoteSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/raftsman.raft.v1.Raft/TransferLeader" => {
+                    #[allow(non_camel_case_types)]
+                    struct TransferLeaderSvc<T: Raft>(pub Arc<T>);
+                    impl<
+                        T: Raft,
+                    > tonic::server::UnaryService<super::TransferLeaderRequest>
+                    for TransferLeaderSvc<T> {
+                        type Response = super::Blank;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::TransferLeaderRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Raft>::transfer_leader(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = TransferLeaderSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

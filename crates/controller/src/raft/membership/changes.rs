@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
 use raftsman_types::{BrokerId, CollectMap};
 use tokio::time::{Instant, sleep, timeout};
@@ -48,8 +48,7 @@ impl Quorum {
         let membership = metrics.membership_config.membership();
         if metrics.state != ServerState::Leader {
             self.address_book.note_reported(membership.get_node(&raft_id), &node);
-            let leader = metrics.current_leader.and_then(|id| Some((id, membership.get_node(&id)?.clone())));
-            return JoinOutcome::NotLeader(leader);
+            return JoinOutcome::NotLeader(self.leader());
         }
         let change = match membership.get_node(&raft_id) {
             Some(known) if *known == node => return JoinOutcome::Joined,
@@ -73,7 +72,7 @@ impl Quorum {
                 if let Some(rejection) = self.check_joining_node(raft_id, &node).await {
                     return rejection;
                 }
-                let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
+                let learners: BTreeSet<RaftId> = membership.non_write_voter_ids().collect();
                 let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
                 let mut gone: BTreeSet<RaftId> = same_node.map(|(id, _)| *id).collect();
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
@@ -177,7 +176,9 @@ impl Quorum {
             Ok(Ok(_)) => true,
             Ok(Err(RaftError::APIError(
                 error @ (ClientWriteError::ForwardToLeader(_)
-                | ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_))),
+                | ClientWriteError::ChangeMembershipError(
+                    ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_),
+                )),
             ))) => {
                 tracing::debug!(%what, %error, "a change of the quorum's membership has to wait");
                 false
@@ -278,7 +279,7 @@ impl Quorum {
         let awaits = |id: &RaftId| {
             node_of(*id).is_some_and(|it| awaits_promotion(membership, (*id, it.node_id), listed.contains(&it.node_id)))
         };
-        let learners: Vec<RaftId> = membership.learner_ids().filter(awaits).collect();
+        let learners: Vec<RaftId> = membership.non_write_voter_ids().filter(awaits).collect();
         if learners.is_empty() {
             return None;
         }

@@ -69,7 +69,7 @@ pub(in crate::raft) mod tests {
 
     pub fn membership(sets: &[&[RaftId]], learners: &[RaftId]) -> Membership {
         let nodes: BTreeMap<_, _> = sets.concat().iter().chain(learners).map(|id| (*id, node(*id))).collect();
-        Membership::new(sets.iter().map(|set| set.iter().copied().collect()).collect(), nodes)
+        Membership::new(sets.iter().map(|set| set.iter().copied().collect()).collect(), nodes).unwrap()
     }
 
     #[test]

@@ -32,7 +32,11 @@ impl Contacts {
     }
 
     pub fn record_match(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) {
-        self.0.lock().by_member.entry(member).or_default().matched = log_id.map(|log_id| (vote, log_id));
+        let mut state = self.0.lock();
+        let matched = &mut state.by_member.entry(member).or_default().matched;
+        // The response to a heartbeat can arrive after that to a later append.
+        let before = matched.filter(|(then, _)| *then == vote).map(|(_, log_id)| log_id);
+        *matched = log_id.max(before).map(|log_id| (vote, log_id));
     }
 
     /// Whether the member has acknowledged the log up to `log_id` during the leadership that `vote` identifies.

@@ -1,278 +1,242 @@
-//! Sends Raft's messages to other controllers. `peers` caches the connections for all other requests, `address_book`
-//! holds the members' addresses, and `contacts` tracks when each member last responded.
+//! Sends Raft's messages to other controllers. `peers` caches the connections, `address_book` holds the members'
+//! addresses, and `contacts` tracks when each member last responded.
 
 pub(super) mod address_book;
 pub(super) mod contacts;
 pub(super) mod peers;
+pub(super) mod snapshot_receiver;
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::SnapshotSegmentId;
-use openraft::error::{
-    InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, SnapshotMismatch, Unreachable,
-};
-use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
+use bytes::Bytes;
+use openraft::OptionalSend;
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest,
-    VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use prost::Message;
-use raftsman_net::Security;
-use raftsman_rpc::ConvertError;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_client::RaftClient;
-use tokio::task::JoinSet;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::identity::Identity;
+use crate::raft::storage::log_store::LogStore;
 use crate::raft::types::convert::{
-    append_reply_from_pb, append_to_pb, required_vote, snapshot_meta_to_pb, vote_reply_from_pb, vote_request_to_pb,
-    vote_to_pb,
+    append_reply_from_pb, append_to_pb, log_id_to_pb, required_vote, snapshot_meta_to_pb, vote_reply_from_pb,
+    vote_request_to_pb, vote_to_pb,
 };
-use crate::raft::types::pace::real;
-use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote, vote_after};
+use crate::raft::types::{QuorumNode, RaftId, Snapshot, TypeConfig, Vote, vote_after};
 use address_book::AddressBook;
 use contacts::Contacts;
-use peers::{Peers, channel, client};
+use peers::Peers;
 
-/// The pause before an unreachable member is tried again. With openraft's default of 500 ms, a restarted member would
-/// take longer to catch up.
+/// The pause before an unreachable member is tried again.
 const RETRY: Duration = Duration::from_millis(50);
+/// Limits the requests that pile up at a member that is connected but stuck. A silent connection ends much sooner.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// An append of at least this size uses the connection for bulk transfers.
+const BULK_BYTES: usize = 32 << 10;
+const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
-/// An append of at least this size may take up to `LARGE_APPEND_TIMEOUT` instead of one heartbeat interval.
-const LARGE_APPEND_BYTES: usize = 32 << 10;
-const LARGE_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
+type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
-type RpcError<E = openraft::error::Infallible> = RPCError<RaftId, QuorumNode, RaftError<RaftId, E>>;
-
-/// Creates the [`Network`] through which openraft sends messages to a member. Each member has a dedicated connection.
-pub(super) struct NetworkFactory {
+/// The state that the requests to all members share.
+pub(super) struct Transport {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
     pub contacts: Arc<Contacts>,
     pub acknowledgements: Arc<Acknowledgements>,
+    pub log: LogStore,
     pub peers: Arc<Peers>,
+    /// Separate connections for large appends and snapshots, which must not delay heartbeats.
+    pub bulk_peers: Peers,
 }
 
-impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
+impl RaftNetworkFactory<TypeConfig> for Arc<Transport> {
     type Network = Network;
 
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
-        let identity = self.identity.clone();
-        let address_book = self.address_book.clone();
-        let contacts = self.contacts.clone();
-        let acknowledgements = self.acknowledgements.clone();
-        let peers = self.peers.clone();
-        let node = node.clone();
-        Network {
-            identity,
-            address_book,
-            contacts,
-            acknowledgements,
-            peers,
-            target,
-            node,
-            connection: None,
-            large_append: None,
-        }
+        Network::new(self, target, node)
     }
 }
 
-/// The connection to one member.
+/// Sends requests to one member.
 pub(super) struct Network {
-    identity: Arc<Identity>,
-    address_book: Arc<AddressBook>,
-    contacts: Arc<Contacts>,
-    acknowledgements: Arc<Acknowledgements>,
-    peers: Arc<Peers>,
+    shared: Arc<Transport>,
     target: RaftId,
     node: QuorumNode,
-    /// The member's most recently tried address, and a client for that address.
-    connection: Option<(String, RaftClient<Channel>)>,
-    large_append: Option<LargeAppend>,
 }
 
-/// An AppendEntries call that keeps running past openraft's deadline of one heartbeat interval. When openraft retries
-/// the append, the retry waits for this call. Otherwise a large entry would never get across a slow link.
-struct LargeAppend {
-    /// Identifies the append: the leader's vote, the previous log id, and the id of the last entry.
-    identity: (Vote, Option<LogId>, Option<LogId>),
-    call: JoinSet<Result<Response<pb::AppendEntriesReply>, Status>>,
-}
-
-impl LargeAppend {
-    async fn reply(&mut self) -> Result<Response<pb::AppendEntriesReply>, Status> {
-        let ended = self.call.join_next().await.and_then(Result::ok);
-        ended.unwrap_or_else(|| Err(Status::cancelled("the append was cancelled")))
-    }
+/// Every failure is reported as `Unreachable`, which makes openraft back off.
+fn unreachable(error: impl std::error::Error + 'static) -> Unreachable<TypeConfig> {
+    Unreachable::new(&error)
 }
 
 impl Network {
+    pub fn new(shared: &Arc<Transport>, target: RaftId, node: &QuorumNode) -> Network {
+        Network { shared: shared.clone(), target, node: node.clone() }
+    }
+
     fn envelope(&self) -> pb::Envelope {
-        let cluster_id = self.identity.binding().map(|binding| binding.cluster_id.to_string()).unwrap_or_default();
-        pb::Envelope { cluster_id, from: self.identity.raft_id(), to: self.target }
+        let identity = &self.shared.identity;
+        let cluster_id = identity.binding().map(|binding| binding.cluster_id.to_string()).unwrap_or_default();
+        pb::Envelope { cluster_id, from: identity.raft_id(), to: self.target }
     }
 
-    fn client(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
-        let address = self.address_book.address_of(&self.node);
-        if let Some((at, client)) = &self.connection
-            && *at == address
-        {
-            return Ok(client.clone());
+    /// Sends one request. After a failure, the next request uses a new connection and the member's next address.
+    async fn call<T, F>(&self, peers: &Peers, send: impl FnOnce(RaftClient<Channel>) -> F) -> Result<T, Status>
+    where
+        F: Future<Output = Result<Response<T>, Status>>,
+    {
+        let address = self.shared.address_book.address_of(&self.node);
+        let sending = async { send(peers.client(&address)?).await };
+        let response = tokio::time::timeout(REQUEST_TIMEOUT, sending).await;
+        let response = response.unwrap_or_else(|_| Err(Status::deadline_exceeded("the controller does not respond")));
+        if response.as_ref().is_err_and(|status| status.code() != Code::Cancelled) {
+            peers.disconnect(&address);
+            self.shared.address_book.mark_missed(&self.node, &address);
         }
-        let made = channel(&address, &self.peers.security).map(client).map_err(|error| {
-            self.address_book.mark_missed(&self.node, &address);
-            Unreachable::new(&Status::invalid_argument(format!("{address} is not a valid address: {error}")))
-        })?;
-        Ok(self.connection.insert((address, made)).1.clone())
+        response.map(Response::into_inner)
     }
 
-    /// Returns the client for a vote request. openraft creates a new `Network` for each vote, which would normally open
-    /// a new connection. On a secured listener, the TLS handshake and authentication would take longer than an election
-    /// round, so the cached connection in `Peers` is used instead.
-    fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
-        if !matches!(self.peers.security, Security::Plaintext) {
-            let address = self.address_book.address_of(&self.node);
-            self.connection = self.peers.client(&address).ok().map(|client| (address, client));
-        }
-        self.client()
+    /// Opens a stream that ends when the member's process does.
+    pub async fn stand(&self) -> Result<tonic::Streaming<pb::Standing>, Status> {
+        let request = pb::StandRequest { envelope: Some(self.envelope()) };
+        self.call(&self.shared.peers, |mut client| async move { client.stand(request).await }).await
     }
 
-    /// Records the entries that the member has acknowledged, and returns the response to pass to openraft.
-    ///
-    /// A member may lose an entry that it has acknowledged. openraft asserts that this never happens within one term,
-    /// and would not resend the entry. In that case, this function returns `HigherVote` to force a new term.
-    fn track_progress(
-        &self,
-        rpc: &AppendEntriesRequest<TypeConfig>,
-        reply: AppendEntriesResponse<RaftId>,
-    ) -> AppendEntriesResponse<RaftId> {
-        match reply {
-            AppendEntriesResponse::Success => {
-                let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
-                self.contacts.record_match(self.target, rpc.vote, last);
-                self.acknowledgements.note(self.target, last.min(rpc.leader_commit));
+    /// Asks where the member's log ends, and tells it that the leader `dead` is lost. Tries each address twice, because
+    /// a cached connection may lead to a process that has since restarted.
+    pub async fn log_position(&self, dead: Option<RaftId>) -> Option<pb::LogPositionReply> {
+        for _ in 0..2 * self.shared.address_book.addresses_of(&self.node).len() {
+            let request = pb::LogPositionRequest { envelope: Some(self.envelope()), dead_leader: dead.unwrap_or(0) };
+            let reply = self.call(&self.shared.peers, |mut client| async move { client.log_position(request).await });
+            if let Ok(reply) = reply.await {
+                return Some(reply);
             }
-            AppendEntriesResponse::Conflict if self.contacts.has_matched(self.target, rpc.vote, rpc.prev_log_id) => {
-                let node_id = self.node.node_id;
-                tracing::warn!("controller {node_id} has lost metadata that it had acknowledged: starting an election");
-                return AppendEntriesResponse::HigherVote(vote_after(rpc.vote.leader_id.term));
+        }
+        None
+    }
+
+    /// Sends a snapshot in chunks, and returns the member's vote. If that is `vote`, the snapshot is installed.
+    async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<Vote, Unreachable<TypeConfig>> {
+        // The receiver reads the metadata version from the snapshot data.
+        let meta = pb::SnapshotMeta { id: rand::random::<u64>().to_string(), ..snapshot_meta_to_pb(&snapshot.meta, 0) };
+        let bytes = snapshot.snapshot;
+        for offset in (0..bytes.len()).step_by(SNAPSHOT_CHUNK_BYTES) {
+            let end = bytes.len().min(offset + SNAPSHOT_CHUNK_BYTES);
+            let request = pb::InstallSnapshotRequest {
+                envelope: Some(self.envelope()),
+                vote: Some(vote_to_pb(&vote)),
+                meta: Some(meta.clone()),
+                offset: offset as u64,
+                data: bytes.slice(offset..end),
+                done: end == bytes.len(),
+            };
+            let reply =
+                self.call(&self.shared.bulk_peers, |mut client| async move { client.install_snapshot(request).await });
+            // The reply has no vote if the member lacks the earlier chunks. openraft then starts again.
+            let theirs = required_vote(reply.await.map_err(unreachable)?.vote.as_ref()).map_err(unreachable)?;
+            if theirs > vote {
+                return Ok(theirs);
             }
-            _ => {}
         }
-        reply
-    }
-
-    /// Records the outcome of a request. A response updates the member's last contact time. If the member is
-    /// unreachable, the next request uses its next address.
-    fn record_contact<T, E: std::error::Error>(&self, response: &Result<T, RpcError<E>>) {
-        match (response, &self.connection) {
-            (Ok(_), _) => self.contacts.record_response(self.target),
-            (Err(RPCError::Unreachable(_)), Some((address, _))) => self.address_book.mark_missed(&self.node, address),
-            (Err(_), _) => {}
-        }
+        self.shared.contacts.record_match(self.target, vote, snapshot.meta.last_log_id);
+        Ok(vote)
     }
 }
 
-/// Waits for a response until openraft's deadline. If the member is down, returns `Unreachable`, which makes openraft
-/// back off. A timeout is returned as `NetworkError`, which causes no backoff, because the wait has already delayed the
-/// retry.
-async fn await_response<T, E: std::error::Error>(
-    call: impl Future<Output = Result<Response<T>, Status>>,
-    option: &RPCOption,
-) -> Result<T, RpcError<E>> {
-    match tokio::time::timeout(real(option.hard_ttl()), call).await {
-        Ok(Ok(response)) => Ok(response.into_inner()),
-        Ok(Err(status)) if matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled) => {
-            Err(NetworkError::new(&status).into())
-        }
-        Ok(Err(status)) => Err(Unreachable::new(&status).into()),
-        Err(elapsed) => Err(NetworkError::new(&elapsed).into()),
-    }
-}
+impl RaftNetworkV2<TypeConfig> for Network {
+    type SnapshotData = Bytes;
 
-fn malformed<E: std::error::Error>(error: &ConvertError) -> RpcError<E> {
-    Unreachable::new(error).into()
-}
-
-impl RaftNetwork<TypeConfig> for Network {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<RaftId>, RpcError> {
-        self.acknowledgements.note(self.identity.raft_id(), rpc.leader_commit);
+        _: RPCOption,
+    ) -> RpcResult<AppendResult<TypeConfig>> {
+        let Transport { identity, contacts, acknowledgements, log, peers, bulk_peers, .. } = &*self.shared;
+        acknowledgements.note(identity.raft_id(), rpc.leader_commit.min(log.last_flushed()));
         let request = pb::AppendEntriesRequest {
-            acknowledged: self.acknowledgements.to_pb(),
-            reformed_at_ms: self.identity.reformed_at_ms(),
+            acknowledged: acknowledgements.to_pb(),
+            reformed_at_ms: identity.reformed_at_ms(),
             ..append_to_pb(&rpc, self.envelope())
         };
-        let mut client = self.client()?;
-        let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
-            await_response(client.append_entries(request), &option).await
-        } else {
-            let identity = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
-            self.large_append.take_if(|earlier| earlier.identity != identity || earlier.call.is_empty());
-            let append = self.large_append.get_or_insert_with(|| {
-                let mut call = JoinSet::new();
-                call.spawn(async move {
-                    let reply = tokio::time::timeout(LARGE_APPEND_TIMEOUT, client.append_entries(request)).await;
-                    reply.unwrap_or_else(|_| Err(Status::deadline_exceeded("a large append took too long")))
-                });
-                LargeAppend { identity, call }
-            });
-            await_response(append.reply(), &option).await
-        };
-        self.record_contact(&reply);
-        let reply = reply?;
-        Ok(self.track_progress(&rpc, append_reply_from_pb(&reply).map_err(|e| malformed(&e))?))
+        let had_previous = contacts.has_matched(self.target, rpc.vote, rpc.prev_log_id);
+        let peers = if request.encoded_len() < BULK_BYTES { peers } else { bulk_peers };
+        let reply = self.call(peers, |mut client| async move { client.append_entries(request).await });
+        let reply = reply.await.map_err(unreachable)?;
+        contacts.record_response(self.target);
+        let result = append_reply_from_pb(&reply, rpc.prev_log_id, rpc.last_log_id()).map_err(unreachable)?;
+        match result {
+            Ok(last) => {
+                contacts.record_match(self.target, rpc.vote, last);
+                acknowledgements.note(self.target, last.min(rpc.leader_commit));
+            }
+            // openraft asserts that no member loses an acknowledged entry within one term, so force a new term.
+            Err(AppendError::Conflict { .. }) if had_previous => {
+                let node_id = self.node.node_id;
+                tracing::warn!("controller {node_id} has lost metadata that it had acknowledged: starting an election");
+                return Ok(Err(AppendError::HigherVote(vote_after(rpc.vote.leader_id.term))));
+            }
+            Err(_) => {}
+        }
+        Ok(result)
     }
 
-    async fn install_snapshot(
-        &mut self,
-        rpc: InstallSnapshotRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<InstallSnapshotResponse<RaftId>, RpcError<InstallSnapshotError>> {
-        let request = pb::InstallSnapshotRequest {
-            envelope: Some(self.envelope()),
-            vote: Some(vote_to_pb(&rpc.vote)),
-            // Pass 0 as the metadata version, because the receiver reads the version from the snapshot data.
-            meta: Some(snapshot_meta_to_pb(&rpc.meta, 0)),
-            offset: rpc.offset,
-            data: rpc.data.into(),
-            done: rpc.done,
-        };
-        let mut client = self.client()?;
-        let reply = await_response(client.install_snapshot(request), &option).await;
-        self.record_contact(&reply);
-        let reply = reply?;
-        if let Some(expected) = reply.expected_offset {
-            let segment = |offset| SnapshotSegmentId { id: rpc.meta.snapshot_id.clone(), offset };
-            let mismatch = SnapshotMismatch { expect: segment(expected), got: segment(rpc.offset) };
-            let rejected = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
-            return Err(RemoteError::new(self.target, rejected).into());
-        }
-        let vote = required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))?;
-        if rpc.done && vote == rpc.vote {
-            self.contacts.record_match(self.target, vote, rpc.meta.last_log_id);
-        }
-        Ok(InstallSnapshotResponse { vote })
-    }
-
-    async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {
+    async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, _: RPCOption) -> RpcResult<VoteResponse<TypeConfig>> {
         let request = vote_request_to_pb(&rpc, self.envelope());
-        let mut client = self.client_for_vote()?;
-        let reply = await_response(client.vote(request), &option).await;
-        self.record_contact(&reply);
-        let reply = reply?;
-        vote_reply_from_pb(&reply).map_err(|e| malformed(&e))
+        let reply = self.call(&self.shared.peers, |mut client| async move { client.vote(request).await });
+        Ok(vote_reply_from_pb(&reply.await.map_err(unreachable)?).map_err(unreachable)?)
     }
 
-    fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(RETRY))
+    async fn pre_vote(&mut self, rpc: VoteRequest<TypeConfig>, _: RPCOption) -> RpcResult<VoteResponse<TypeConfig>> {
+        let request = vote_request_to_pb(&rpc, self.envelope());
+        let reply = self.call(&self.shared.peers, |mut client| async move {
+            let granted = pb::VoteReply { vote: request.vote, granted: true, last_log_id: None };
+            match client.pre_vote(request).await {
+                // A voter of an earlier release can only be asked in a real election.
+                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(granted)),
+                reply => reply,
+            }
+        });
+        Ok(vote_reply_from_pb(&reply.await.map_err(unreachable)?).map_err(unreachable)?)
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        rpc: TransferLeaderRequest<TypeConfig>,
+        _: RPCOption,
+    ) -> RpcResult<TransferLeaderResponse<TypeConfig>> {
+        let request = pb::TransferLeaderRequest {
+            envelope: Some(self.envelope()),
+            leader: Some(vote_to_pb(rpc.from_leader())),
+            successor: *rpc.to_node_id(),
+            last_log_id: rpc.last_log_id().map(log_id_to_pb),
+        };
+        let reply = self.call(&self.shared.peers, |mut client| async move { client.transfer_leader(request).await });
+        reply.await.map_err(unreachable)?;
+        Ok(Ok(()))
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: Snapshot,
+        cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        tokio::select! {
+            sent = self.send_snapshot(vote, snapshot) => Ok(SnapshotResponse::new(sent?)),
+            closed = cancel => Err(closed.into()),
+        }
+    }
+
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(RETRY)))
     }
 }

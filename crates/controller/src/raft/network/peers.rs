@@ -1,5 +1,5 @@
 use std::collections::HashMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use raftsman_net::{Security, Stream, connector, endpoint, ping_interval};
@@ -16,22 +16,25 @@ const LIVENESS_WINDOW: Duration = Duration::from_millis(50);
 pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// Creates a gRPC channel to `address`, which connects on first use.
-pub(super) fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
+fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
     let endpoint = endpoint(address)?.http2_keep_alive_interval(ping_interval(SILENCE_LIMIT));
     Ok(endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
 }
 
-pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
+fn client(channel: Channel) -> RaftClient<Channel> {
     RaftClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// Cached connections to other controllers, one per address. Raft's AppendEntries and snapshot requests do not use this
-/// cache, but open their own connections.
+/// Cached connections to other controllers, one per address.
 #[derive(Debug)]
 pub(in crate::raft) struct Peers {
-    pub(super) security: Security,
-    channels: Mutex<HashMap<String, Channel>>,
+    security: Security,
+    /// Each channel with the time of its creation.
+    channels: Mutex<HashMap<String, (Channel, Instant)>>,
 }
+
+/// A channel is kept at least this long, so that a peer that rejects every request is not flooded with logins.
+const MIN_CHANNEL_AGE: Duration = Duration::from_millis(500);
 
 /// The limit for cached channels. When it is reached, the cache is cleared.
 const MAX_CHANNELS: usize = 64;
@@ -47,7 +50,7 @@ impl Peers {
     /// The address is malformed.
     pub fn client(&self, address: &str) -> Result<RaftClient<Channel>, Status> {
         let mut channels = self.channels.lock();
-        if let Some(channel) = channels.get(address) {
+        if let Some((channel, _)) = channels.get(address) {
             return Ok(client(channel.clone()));
         }
         let channel = channel(address, &self.security)
@@ -55,8 +58,13 @@ impl Peers {
         if channels.len() >= MAX_CHANNELS {
             channels.clear();
         }
-        channels.insert(address.to_owned(), channel.clone());
+        channels.insert(address.to_owned(), (channel.clone(), Instant::now()));
         Ok(client(channel))
+    }
+
+    /// Drops the connection to `address`, because it may lead to the wrong node.
+    pub fn disconnect(&self, address: &str) {
+        self.channels.lock().retain(|at, (_, created)| at != address || created.elapsed() < MIN_CHANNEL_AGE);
     }
 }
 

@@ -103,6 +103,21 @@ impl Quorum {
         found.map_or_else(|| self.address_book.address_of(node), |response| response.address)
     }
 
+    /// Drops the connections on which another node than the expected one has responded, as after a change of addresses.
+    pub(super) fn disconnect_from_wrong_nodes(&self, responses: &[Description]) {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let members = stored.nodes().map(|(_, node)| (node.node_id, self.address_book.address_of(node)));
+        let expected: Vec<_> = members.chain(self.address_book.initial_voters().clone()).collect();
+        let own_cluster = self.identity.binding().map(|binding| binding.cluster_id);
+        for Description { address, node, cluster_id, .. } in responses {
+            let is_foreign = own_cluster.as_deref().zip(cluster_id.as_deref()).is_some_and(|(own, other)| own != other);
+            let ids: Vec<_> = expected.iter().filter(|(_, at)| at == address).map(|(id, _)| *id).collect();
+            if is_foreign || !(ids.is_empty() || ids.contains(&node.node_id)) {
+                self.peers.disconnect(address);
+            }
+        }
+    }
+
     pub(in crate::raft) async fn describe_seeds(&self) -> Vec<Description> {
         self.describe(self.address_book.seeds()).await
     }

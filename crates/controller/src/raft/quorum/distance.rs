@@ -8,10 +8,9 @@ use std::time::Duration;
 use futures::future::join_all;
 use raftsman_rpc::raft as pb;
 use raftsman_types::StableSort;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::Quorum;
-use crate::raft::types::pace;
 
 /// The initial and the maximum pause between measurements. The pause doubles each time.
 const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
@@ -42,10 +41,10 @@ impl Distances {
     }
 }
 
-/// Returns the factor by which to slow down openraft's clock so that a heartbeat interval lasts at least two round
-/// trips.
+/// Returns the factor by which to slow down openraft's clock so that a heartbeat interval lasts at least one round
+/// trip.
 fn pace_for(round_trip: Duration, heartbeat: Duration) -> f64 {
-    (2.0 * round_trip.div_duration_f64(heartbeat)).max(1.0)
+    round_trip.div_duration_f64(heartbeat).max(1.0)
 }
 
 impl Quorum {
@@ -63,25 +62,22 @@ impl Quorum {
             }
             let farthest = distances.farthest();
             self.farthest.send_replace(farthest);
-            self.update_pace();
-            let pace = pace_for(farthest, self.heartbeat_interval());
+            let pace = pace_for(farthest, self.heartbeat_interval);
             // Log only when the factor that slows Raft's clock crosses 2. Smaller factors may just mean a busy machine.
             if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
             last_pace = pace;
-            sleep(pause).await;
-            pause = (2 * pause).min(longest);
+            // A leader may be lost because the network has become slower, so measure more often then.
+            let mut lost_leader = self.lost_leader.subscribe();
+            let is_lost = timeout(pause, lost_leader.changed()).await.is_ok() || self.leader().is_none();
+            pause = if is_lost { MEASURE_EVERY.0 } else { (2 * pause).min(longest) };
         }
     }
 
-    pub(super) fn heartbeat_interval(&self) -> Duration {
-        Duration::from_millis(self.raft.config().heartbeat_interval)
-    }
-
-    pub(super) fn update_pace(&self) {
-        let response_time = *self.farthest.borrow() + self.majority_flush_time();
-        pace::set_pace(pace_for(response_time, self.heartbeat_interval()));
+    /// The factor by which Raft's timeouts are extended.
+    pub(super) fn pace(&self) -> f64 {
+        pace_for(*self.farthest.borrow() + 2 * self.majority_flush_time(), self.heartbeat_interval)
     }
 
     /// The addresses of the other controllers in `controller.quorum.voters` or in the Raft membership.
@@ -145,6 +141,6 @@ mod tests {
     fn near_controllers_run_in_real_time() {
         assert_eq!(pace_for(Duration::ZERO, 100 * MS), 1.0);
         assert_eq!(pace_for(40 * MS, 100 * MS), 1.0);
-        assert_eq!(pace_for(250 * MS, 100 * MS), 5.0);
+        assert_eq!(pace_for(250 * MS, 100 * MS), 2.5);
     }
 }

@@ -1,391 +1,235 @@
-//! Replaces a dead leader within tens of milliseconds.
-//!
-//! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a follower waits for the
-//! lease and its own timeout. To be faster, every member keeps a stream open to the leader, and considers the leader
-//! dead if the stream breaks and a new connection fails. A report by another member alone starts no election, because
-//! the leader may be alive.
-//!
-//! The surviving members then exchange their last log ids. Each voter starts one election, because voting for itself
-//! stops a voter from honoring the dead leader's lease. After that, only the member with the most up-to-date log
-//! repeats the election until there is a leader. If all voters repeated it, a voter with a shorter log and a higher id
-//! would keep overriding the best candidate.
-//!
-//! A leader whose node is demoted for being slow, or that reports a shortage of CPU, is replaced in the same way,
-//! because openraft cannot transfer leadership.
-//!
-//! The timeouts here are for controllers that are close to each other. `with_distance` extends them for distant ones.
+//! The driver of `succession`. Every member keeps a stream open to the leader, and considers the leader dead if the
+//! stream breaks and a new connection fails.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
-use openraft::ServerState;
-use raftsman_rpc::raft as pb;
-use tokio::time::{Instant, timeout};
+use futures::future::{BoxFuture, Fuse, FutureExt, join_all};
+use openraft::raft::TransferLeaderRequest;
+use parking_lot::Mutex;
+use raftsman_rpc::raft::Fitness;
+use tokio::sync::{Notify, mpsc};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Quorum;
-use crate::raft::membership::voter_sets::is_majority;
+use super::state::current_leader;
+use super::succession::{Effect, Event, Position, Succession, View};
+use crate::raft::network::Network;
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::types::convert::log_id_from_pb;
-use crate::raft::types::{Metrics, QuorumNode, RaftId};
+use crate::raft::types::{Metrics, QuorumNode, RaftId, TypeConfig};
 
-/// The initial timeout for asking the other voters for their last log ids.
-const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
-/// How long the member with the most up-to-date log waits before it first repeats an election that it has not won yet.
-/// The wait doubles each time. A new election cancels the previous one, which needs two flushes, so with a fixed short
-/// wait no election would complete on a slow disk.
-const REPEAT: Duration = Duration::from_millis(12);
-/// The length of an election round: how long the voter with the most up-to-date log gets to win before the voters
-/// compare their logs again.
-const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
-/// The number of flushes that a voter may have to wait for before it grants a vote, including flushes that are already
-/// queued.
-const FLUSHES_PER_ELECTION: u32 = 4;
-/// How long the fast failover keeps starting elections before it falls back to Raft's election timeout.
-const FAST_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The backoff before reopening the stream that monitors the leader, if the stream ended but the leader is alive.
-const REOPEN: Duration = Duration::from_millis(20);
+/// The first and the longest pause before the stream to the leader is opened again.
+const REOPEN_BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(250));
 /// How long a controller may take to accept a connection. Connections to a killed container hang instead of being
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
-/// The minimum time between attempts to replace a slow Raft leader. Each attempt may leave the quorum briefly without a
-/// leader, so attempts must be rare.
-const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_QUEUED_EVENTS: usize = 256;
 
-/// The role of a surviving member while the leader is replaced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Role {
-    /// This member has the most up-to-date log, and starts elections until it wins.
-    Lead,
-    /// This member waits, because another member's log is more up to date.
-    Wait,
-    /// This member starts no election, because it is not a voter or no majority responds.
-    Watch,
+pub(super) struct Election {
+    events: mpsc::Sender<Event>,
+    receiver: tokio::sync::Mutex<mpsc::Receiver<Event>>,
+    /// Notified when another controller reports that the leader is dead.
+    leader_suspected: Notify,
+    fitness: Mutex<Fitness>,
 }
 
-/// Why a follower checks whether its leader must be replaced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Suspicion {
-    /// The stream to the leader has ended or cannot be opened, or another member reports the leader as dead.
-    Unreachable,
-    /// A different member responds at the leader's address.
-    OtherMember,
-    Demoted,
-    ShortOfCpu,
+impl Election {
+    pub fn new() -> Election {
+        let (events, receiver) = mpsc::channel(MAX_QUEUED_EVENTS);
+        Election {
+            events,
+            receiver: receiver.into(),
+            leader_suspected: Notify::new(),
+            fitness: Mutex::new(Fitness::Unable),
+        }
+    }
+
+    fn send(&self, event: Event) {
+        if let Err(error) = self.events.try_send(event) {
+            tracing::debug!(%error, "an event is dropped, so an election may have to wait for its timeout");
+        }
+    }
 }
 
 impl Quorum {
-    /// Monitors each successive leader, and starts an election if it dies or is slow. Runs until Raft stops.
-    pub async fn watch_leaders(self: Arc<Quorum>) {
+    /// Runs on Raft's thread until Raft stops.
+    pub async fn run_succession(self: Arc<Quorum>) {
+        let (mut machine, started) = (Succession::default(), Instant::now());
+        let mut events = self.election.receiver.lock().await;
         let mut metrics = self.metrics();
-        let mut watched = None;
-        let mut handover_at = Instant::now();
+        let mut poll: Fuse<BoxFuture<'_, Vec<Position>>> = Fuse::terminated();
         loop {
-            let leader = self.other_leader(&metrics.borrow_and_update());
-            let alive = match leader {
-                None => metrics.changed().await.is_ok(),
-                Some((id, node)) => self.follow(id, &node, &mut watched, &mut handover_at).await,
+            let until_due = machine.deadline().map_or(Duration::MAX, |at| at.saturating_sub(started.elapsed()));
+            let event = tokio::select! {
+                Some(event) = events.recv() => event,
+                positions = &mut poll => Event::Positions(positions),
+                changed = metrics.changed() => if changed.is_ok() { Event::Tick } else { return },
+                () = sleep(until_due.min(self.heartbeat_interval)) => Event::Tick,
             };
-            if !alive {
-                return;
+            self.check_contact();
+            let view = self.view();
+            match machine.step(started.elapsed(), &view, event) {
+                Some(Effect::Poll { dead, timeout }) => poll = self.positions(dead, timeout).boxed().fuse(),
+                // Raft may be waiting for the disk, and that must not look like a pause of the process.
+                Some(effect) => drop(tokio::spawn(self.clone().perform(effect, view.clone()).boxed())),
+                None => {}
             }
+            *self.election.fitness.lock() = machine.fitness(&view);
         }
     }
 
-    fn other_leader(&self, metrics: &Metrics) -> Option<(RaftId, QuorumNode)> {
-        let id = metrics.current_leader.filter(|id| *id != metrics.id)?;
-        Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
+    fn view(&self) -> View {
+        let (may_campaign, metrics) = (self.may_campaign(), self.metrics());
+        let metrics = metrics.borrow();
+        View {
+            id: metrics.id,
+            leader: current_leader(&metrics),
+            membership: metrics.membership_config.clone(),
+            lease: self.lease.mul_f64(self.pace()),
+            may_campaign,
+            is_demoted: self.feed.image().is_demoted(self.node_id()),
+            is_stalled: *self.stalled.borrow(),
+        }
     }
 
-    /// Waits for a sign that `leader` is dead or slow, such as a broken stream, and starts an election if that is
-    /// confirmed. Also returns when the leader changes. Returns false only if Raft has stopped.
-    async fn follow(
-        &self,
-        leader: RaftId,
-        node: &QuorumNode,
-        watched: &mut Option<RaftId>,
-        handover_at: &mut Instant,
-    ) -> bool {
-        let mut metrics = self.metrics();
-        let suspicion = tokio::select! {
-            suspicion = self.hold_stream(leader, node, watched) => suspicion,
-            () = self.leader_suspected.notified() => Suspicion::Unreachable,
-            () = self.wait_until_handover_due(node, *handover_at) => Suspicion::Demoted,
-            changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
+    async fn perform(self: Arc<Quorum>, effect: Effect, view: View) {
+        let node_id = |id| view.membership.membership().get_node(&id).map_or(-1, |node| node.node_id.0);
+        let performed = match effect {
+            Effect::Succeed { dead, successor } => {
+                let node = node_id(dead.leader_id.node_id);
+                tracing::info!(
+                    "the active controller, node {node}, no longer accepts connections: electing another one"
+                );
+                self.accept_transfer(TransferLeaderRequest::new(dead, successor, None)).await
+            }
+            Effect::Transfer { successor, reason } => {
+                let (own, next) = (self.node_id(), node_id(successor));
+                tracing::info!(
+                    "the active controller, node {own}, is {reason}: transferring the leadership to node {next}"
+                );
+                self.raft.trigger().transfer_leader(successor).await.map_err(|error| error.to_string())
+            }
+            // The metrics show a new leader only after its vote is flushed.
+            Effect::Elect if self.raft.with_raft_state(|it| it.vote_ref().committed).await == Ok(false) => {
+                return self.elect(false).await;
+            }
+            Effect::Elect | Effect::Poll { .. } => Ok(()),
         };
-        // If this member was connected to the leader before, and a different Raft id now responds at the leader's
-        // address, the leader's node has restarted with an empty disk. The old leader is then gone for good.
-        let is_gone = suspicion == Suspicion::OtherMember && *watched == Some(leader);
-        let is_short_of_cpu = suspicion == Suspicion::ShortOfCpu;
-        if is_gone || self.is_dead_everywhere(node).await {
-            tracing::info!(
-                "the active controller, node {}, no longer accepts connections: electing another one",
-                node.node_id
-            );
-            self.replace(leader).await;
-        } else if Instant::now() >= *handover_at && (is_short_of_cpu || self.should_take_over_from(node)) {
-            // Do not count on the leader's vote: its log may be longer, and then nobody would win.
-            if self.own_role(leader, self.with_distance(BEST_MEMBER_TIMEOUT)).await != Role::Watch {
-                let cause = if is_short_of_cpu { "short of CPU" } else { "demoted" };
-                tracing::info!("the active controller, node {}, is {cause}: electing another one", node.node_id);
-                self.replace(leader).await;
-            }
-            *handover_at = Instant::now() + HANDOVER_INTERVAL;
-        } else {
-            tokio::time::sleep(REOPEN).await;
-        }
-        true
-    }
-
-    fn is_demoted(&self) -> bool {
-        self.feed.image().is_demoted(self.node_id())
-    }
-
-    fn should_take_over_from(&self, leader: &QuorumNode) -> bool {
-        self.feed.image().is_demoted(leader.node_id) && !self.is_demoted()
-    }
-
-    /// Waits until this member should replace a leader that is demoted for being slow. Waits at least until `earliest`.
-    async fn wait_until_handover_due(&self, leader: &QuorumNode, earliest: Instant) {
-        tokio::time::sleep_until(earliest).await;
-        let mut versions = self.feed.watch_version();
-        while !self.should_take_over_from(leader) && versions.changed().await.is_ok() {}
-    }
-
-    async fn is_dead_everywhere(&self, node: &QuorumNode) -> bool {
-        for (host, port) in self.address_book.addresses_of(node) {
-            if dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Connected {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Opens a stream to the leader, and waits until the stream ends or fails to open. Also returns if the leader
-    /// reports a shortage of CPU, unless this member is slow too.
-    async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> Suspicion {
-        let address = self.address_book.address_of(node);
-        let Ok(mut client) = self.peers.client(&address) else { return Suspicion::Unreachable };
-        let request = pb::StandRequest { envelope: Some(self.envelope(leader)) };
-        match timeout(self.with_distance(OPEN_TIMEOUT), client.stand(request)).await {
-            Ok(Ok(stream)) => {
-                *watched = Some(leader);
-                let mut stream = stream.into_inner();
-                while let Ok(Some(report)) = stream.message().await {
-                    if report.is_short_of_cpu && !self.starvation.has_recent_pause() && !self.is_demoted() {
-                        return Suspicion::ShortOfCpu;
-                    }
-                }
-                Suspicion::Unreachable
-            }
-            Ok(Err(status)) => {
-                self.address_book.mark_missed(node, &address);
-                match status.code() {
-                    tonic::Code::FailedPrecondition => Suspicion::OtherMember,
-                    _ => Suspicion::Unreachable,
-                }
-            }
-            Err(_) => {
-                self.address_book.mark_missed(node, &address);
-                Suspicion::Unreachable
-            }
+        if let Err(error) = performed {
+            tracing::debug!(?effect, error, "the leadership was not transferred");
         }
     }
 
-    pub(super) fn envelope(&self, to: RaftId) -> pb::Envelope {
-        let cluster_id = self.identity.binding().map(|binding| binding.cluster_id.to_string()).unwrap_or_default();
-        pb::Envelope { cluster_id, from: self.identity.raft_id(), to }
-    }
-
-    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. A voter rejects all
-    /// candidates while the old leader's lease lasts, unless it has started an election itself. So in the first round,
-    /// every voter starts one.
-    async fn replace(&self, dead: RaftId) {
-        let give_up = Instant::now() + FAST_ELECTION_TIMEOUT;
-        let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
-        let mut repeat = self.with_distance(REPEAT);
-        let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
-        let mut is_first = true;
-        while Instant::now() < give_up && !self.wait_for_new_leader(dead, Duration::ZERO).await {
-            match self.own_role(dead, position_timeout).await {
-                Role::Watch => {
-                    self.wait_for_new_leader(dead, POSITION_TIMEOUT).await;
-                }
-                Role::Wait if is_first => {
-                    self.elect_unless_replaced(dead).await;
-                    is_first = false;
-                    self.wait_for_new_leader(dead, round_timeout).await;
-                }
-                Role::Wait => {
-                    self.wait_for_new_leader(dead, round_timeout).await;
-                }
-                Role::Lead => {
-                    is_first = false;
-                    self.elect_until_replaced(dead, &mut repeat).await;
-                    self.wait_for_new_leader(dead, FLUSHES_PER_ELECTION * self.majority_flush_time()).await;
-                }
-            }
-            position_timeout = (position_timeout * 2).min(round_timeout);
-        }
-    }
-
-    /// Compares the logs of the surviving members to find this member's role.
-    async fn own_role(&self, dead: RaftId, position_timeout: Duration) -> Role {
-        let metrics = self.metrics().borrow().clone();
-        let membership = metrics.membership_config.membership();
-        if membership.voter_ids().all(|id| id != metrics.id) {
-            return Role::Watch;
-        }
-        let survivors = self.positions(Some(dead), &metrics, position_timeout).await;
-        self.adapt_to_flush_times(&metrics, &survivors);
-        let alive: BTreeSet<RaftId> = survivors.iter().map(|(id, _)| *id).chain([metrics.id]).collect();
-        let configurations = membership.get_joint_config();
-        let majority_lives = configurations.iter().all(|set| set.intersection(&alive).count() > set.len() / 2);
-        let own_last = self.last_log_id();
-        let own = (own_last, Reverse(metrics.id));
-        let is_best =
-            survivors.iter().all(|(id, it)| own > (it.last_log_id.as_ref().map(log_id_from_pb), Reverse(*id)));
-        tracing::debug!(
-            dead,
-            ?own_last,
-            ?survivors,
-            majority_lives,
-            is_best,
-            "the remaining voters have reported their log positions"
-        );
-        match (majority_lives, is_best) {
-            (false, _) => Role::Watch,
-            (true, true) => Role::Lead,
-            (true, false) => Role::Wait,
-        }
-    }
-
-    /// Repeats the election with a growing backoff, for at most one round (`BEST_MEMBER_TIMEOUT`). An election
-    /// completes only after two more flushes: the other voters flush their votes, and this member flushes as the new
-    /// leader. Starting a new election sooner would cancel it, and cause more flushes on every member. So the backoff
-    /// is at least twice the time that this member took to flush its own vote.
-    async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
-        let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
-        let deadline = Instant::now() + round_timeout;
-        loop {
-            let term = self.metrics().borrow().current_term;
-            let called = Instant::now();
-            self.elect_unless_replaced(dead).await;
-            let mut metrics = self.metrics();
-            let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
-            tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "started an election");
-            let pause = (*repeat).max(2 * called.elapsed()).min(round_timeout);
-            if self.wait_for_new_leader(dead, pause).await || Instant::now() >= deadline {
-                return;
-            }
-            *repeat *= 2;
-        }
-    }
-
-    /// Starts an election unless a leader other than `dead` has been elected. Reads Raft's state directly, because
-    /// openraft's metrics lag behind: they show a new leader only after that leader's vote is flushed.
-    async fn elect_unless_replaced(&self, dead: RaftId) {
-        let vote = self.raft.with_raft_state(|state| *state.vote_ref()).await;
-        let is_replaced = vote.is_ok_and(|vote| vote.committed && vote.leader_id.node_id != dead);
-        if !is_replaced {
-            self.elect().await;
-        }
-    }
-
-    /// Waits up to `limit` for a leader other than `dead`, and returns whether there is one.
-    async fn wait_for_new_leader(&self, dead: RaftId, limit: Duration) -> bool {
-        let mut metrics = self.metrics();
-        let replaced = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != dead));
-        matches!(timeout(limit, replaced).await, Ok(Ok(_)))
-    }
-
-    /// Asks the other voters, except `dead`, for their log positions. Returns the responses that arrive within `limit`.
-    pub(super) async fn positions(
+    pub(in crate::raft) async fn accept_transfer(
         &self,
-        dead: Option<RaftId>,
-        metrics: &Metrics,
-        limit: Duration,
-    ) -> Vec<(RaftId, pb::LogPositionReply)> {
-        let membership = metrics.membership_config.membership();
-        let voters: BTreeSet<RaftId> =
-            membership.voter_ids().filter(|id| Some(*id) != dead && *id != metrics.id).collect();
-        let asked: FuturesUnordered<_> = voters
-            .into_iter()
-            .filter_map(|id| Some((id, membership.get_node(&id)?)))
-            .map(|(id, node)| async move {
-                let position = timeout(limit, self.position(id, node, dead)).await.ok()?;
-                Some((id, position?))
-            })
-            .collect();
-        asked.filter_map(std::future::ready).collect().await
-    }
-
-    /// Asks one voter for its log position. Tries each of the voter's addresses twice, because the first attempt may
-    /// use a cached connection to a process that has since restarted.
-    async fn position(&self, id: RaftId, node: &QuorumNode, dead: Option<RaftId>) -> Option<pb::LogPositionReply> {
-        for attempt in 0..2 * self.address_book.addresses_of(node).len() {
-            let address = self.address_book.address_of(node);
-            let mut client = self.peers.client(&address).ok()?;
-            let request = pb::LogPositionRequest { envelope: Some(self.envelope(id)), dead_leader: dead.unwrap_or(0) };
-            if let Ok(reply) = client.log_position(request).await {
-                return Some(reply.into_inner());
-            }
-            if attempt % 2 == 1 {
-                self.address_book.mark_missed(node, &address);
-            }
+        transfer: TransferLeaderRequest<TypeConfig>,
+    ) -> Result<(), String> {
+        if *transfer.to_node_id() == self.identity.raft_id() && !self.may_campaign() {
+            return Err("this controller cannot be a candidate until it has caught up".to_owned());
         }
-        None
+        let accepted = self.raft.handle_transfer_leader(transfer).await.map_err(|error| error.to_string())?;
+        accepted.map_err(|error| error.to_string())
     }
 
-    /// Starts an election now, unless this controller is currently not allowed to be a candidate (see `Participation`).
-    pub(super) async fn elect(&self) {
+    /// Starts an election now, unless this controller must not be a candidate (see `Participation`).
+    pub(super) async fn elect(&self, with_pre_vote: bool) {
         if self.may_campaign()
-            && let Err(error) = self.raft.trigger().elect().await
+            && let Err(error) = self.raft.trigger().elect(with_pre_vote).await
         {
             tracing::warn!(%error, "cannot start an election");
         }
     }
 
-    /// Whether the other voters need this member's vote, and cannot get it because their logs are shorter.
-    async fn is_only_candidate(&self) -> bool {
-        let metrics = self.metrics().borrow().clone();
-        let others = self.positions(None, &metrics, self.with_distance(POSITION_TIMEOUT)).await;
-        let newest = others.iter().map(|(_, it)| it.last_log_id.as_ref().map(log_id_from_pb)).max();
-        let responds = |id| others.iter().any(|(other, _)| *other == id);
-        newest.is_some_and(|newest| newest < self.last_log_id())
-            && !is_majority(metrics.membership_config.membership(), responds)
-            && self.state().leader.is_none()
+    /// Transfers the leadership because the brokers do not reach this controller, if another voter can take it.
+    pub fn transfer_leadership(&self) {
+        self.election.send(Event::Unreachable);
     }
 
-    /// Enables or disables the elections that Raft starts after its election timeout.
-    pub(super) fn update_election_timer(&self) {
-        self.raft.runtime_config().elect(self.may_campaign() && !self.starvation.defers_elections());
+    pub(in crate::raft) fn fitness(&self) -> Fitness {
+        *self.election.fitness.lock()
     }
 
-    /// If this controller loses its leadership and knows no other leader, starts an election immediately instead of
-    /// waiting for Raft's election timeout. A node that is demoted or has just been paused starts no such election, so
-    /// that another node wins, unless none can.
-    pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
-        let mut metrics = self.metrics();
-        let mut led = false;
-        while metrics.changed().await.is_ok() {
-            let (state, leader) = {
-                let metrics = metrics.borrow_and_update();
-                (metrics.state, metrics.current_leader)
-            };
-            let is_slow = || self.is_demoted() || self.starvation.defers_elections();
-            if led
-                && matches!(state, ServerState::Follower | ServerState::Candidate)
-                && leader.is_none()
-                && (!is_slow() || self.is_only_candidate().await)
-            {
-                self.elect().await;
-            }
-            led = state == ServerState::Leader;
+    /// Records that another member has found `leader` dead, and checks that leader from here.
+    pub(in crate::raft) fn note_lost_leader(&self, by: RaftId, leader: RaftId) {
+        self.election.send(Event::LeaderLost { by, leader });
+        if self.metrics().borrow().current_leader == Some(leader) {
+            self.election.leader_suspected.notify_waiters();
         }
+    }
+
+    /// Monitors each successive leader until it is replaced. Runs until Raft stops.
+    pub async fn watch_leaders(self: Arc<Quorum>) {
+        let mut metrics = self.metrics();
+        let other_leader = |metrics: &Metrics| {
+            let id = metrics.current_leader.filter(|id| *id != metrics.id)?;
+            Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
+        };
+        while metrics.wait_for(|now| other_leader(now).is_some()).await.is_ok() {
+            let watched = other_leader(&metrics.borrow());
+            let Some((id, node)) = &watched else { continue };
+            tokio::select! {
+                () = self.monitor(*id, node) => {}
+                changed = metrics.wait_for(|now| other_leader(now) != watched) => if changed.is_err() { return },
+            }
+        }
+    }
+
+    async fn monitor(&self, leader: RaftId, node: &QuorumNode) {
+        let network = Network::new(&self.transport, leader, node);
+        let (mut was_connected, mut backoff) = (false, REOPEN_BACKOFF.0);
+        loop {
+            let opened = timeout(self.with_distance(OPEN_TIMEOUT), network.stand()).await;
+            // Another member responds at the address if the leader's node has restarted with an empty disk.
+            let is_replaced = matches!(&opened, Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition);
+            if let Ok(Ok(mut stream)) = opened {
+                (was_connected, backoff) = (true, REOPEN_BACKOFF.0);
+                tokio::select! {
+                    () = async { while let Ok(Some(_)) = stream.message().await {} } => {}
+                    () = self.election.leader_suspected.notified() => {}
+                }
+            }
+            if (is_replaced && was_connected) || self.is_dead(node, was_connected).await {
+                self.election.send(Event::LeaderLost { by: self.identity.raft_id(), leader });
+            }
+            sleep(backoff).await;
+            backoff = (2 * backoff).min(REOPEN_BACKOFF.1);
+        }
+    }
+
+    /// A first connection may be slow, for example because of DNS, so a timeout counts only if `was_connected`.
+    async fn is_dead(&self, node: &QuorumNode, was_connected: bool) -> bool {
+        for (host, port) in self.address_book.addresses_of(node) {
+            match dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await {
+                Dial::ConnectionRefused => {}
+                Dial::NoResponse if was_connected => {}
+                Dial::NoResponse | Dial::Connected => return false,
+            }
+        }
+        true
+    }
+
+    /// Returns the positions of this controller and of the voters that respond in time, except `dead`. Also adapts the
+    /// timeouts to their flush times.
+    pub(super) async fn positions(&self, dead: Option<RaftId>, limit: Duration) -> Vec<Position> {
+        let (own, stored) = (self.identity.raft_id(), self.metrics().borrow().membership_config.clone());
+        let membership = stored.membership();
+        let asked = membership.voter_ids().filter(|id| Some(*id) != dead && *id != own).map(|id| async move {
+            let network = Network::new(&self.transport, id, membership.get_node(&id)?);
+            let reply = timeout(self.with_distance(limit), network.log_position(dead)).await.ok()??;
+            let last_log_id = reply.last_log_id.as_ref().map(log_id_from_pb);
+            Some(Position {
+                id,
+                last_log_id,
+                flush_time: Duration::from_millis(reply.flush_ms),
+                fitness: reply.fitness(),
+            })
+        });
+        let mut positions: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        let (last_log_id, flush_time) = (self.last_log_id(), self.log.expected_flush_time());
+        positions.push(Position { id: own, last_log_id, flush_time, fitness: self.fitness() });
+        self.adapt_to_flush_times(membership, &positions);
+        positions
     }
 }

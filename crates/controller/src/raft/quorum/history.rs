@@ -113,7 +113,7 @@ impl Quorum {
             abstains: matches!(self.participation(), Participation::Outdated { newest: None }),
             last_log_id: self.log_end().as_ref().map(log_id_to_pb),
             voters: stored.membership().voter_ids().collect(),
-            learners: stored.membership().learner_ids().collect(),
+            learners: stored.membership().non_write_voter_ids().collect(),
             acknowledged: self.acknowledgements.to_pb(),
             ..Default::default()
         };
@@ -148,12 +148,11 @@ impl Quorum {
 
 #[cfg(test)]
 mod tests {
-    use openraft::CommittedLeaderId;
-
     use super::*;
+    use crate::raft::types::log_id_at;
 
     fn id(term: u64, index: u64) -> LogId {
-        LogId::new(CommittedLeaderId::new(term, 1), index)
+        log_id_at(term, 1, index)
     }
 
     fn checkpoint(term: u64, index: u64, checksum: Option<u32>) -> pb::Checkpoint {

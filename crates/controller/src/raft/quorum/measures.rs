@@ -1,7 +1,6 @@
 use raftsman_metadata::{MetadataEntry, MetadataRecord, RecoveryState};
-use raftsman_types::BrokerId;
 
-use super::{Quorum, QuorumState};
+use super::Quorum;
 
 /// This controller's Raft metrics.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,18 +15,9 @@ pub struct RaftMeasures {
 }
 
 impl Quorum {
-    /// Increments the election count if the (leader, term) pair differs from `last`, and updates `last`.
-    pub(super) fn count_election(&self, state: &QuorumState, last: &mut Option<(BrokerId, u64)>) {
-        let Some(leader) = &state.leader else { return };
-        let now = (leader.node_id, self.metrics().borrow().current_term);
-        if last.replace(now) != Some(now) {
-            self.elections.add(1);
-        }
-    }
-
     /// Returns the current Raft measurements, or `None` if Raft has stopped. Waits if the Raft task is busy.
     pub async fn measure(&self) -> Option<RaftMeasures> {
-        let committed = self.raft.with_raft_state(|state| state.committed.map(|id| id.index)).await.ok()?;
+        let committed = self.raft.with_raft_state(|state| state.local_committed().map(|id| id.index)).await.ok()?;
         let metrics = self.metrics().borrow().clone();
         Some(RaftMeasures {
             term: metrics.current_term,

@@ -1,9 +1,9 @@
 //! This controller's running Raft node: it takes proposals and reports the state of the quorum.
 //!
-//! `election` replaces a dead leader quickly. `distance` adapts the timeouts to controllers that are far apart, and
-//! `slow_voters` adapts them to slow disks. `description` queries the state of other controllers. `verification`
-//! detects a metadata directory that is outdated or a copy, using the rules in `history` and `participation`.
-//! `starvation` keeps a controller that is short of CPU from leading.
+//! `succession` replaces a dead or unfit leader quickly, and `election` drives it. `distance` adapts the timeouts to
+//! controllers that are far apart, and `slow_voters` adapts them to slow disks. `description` queries the state of other
+//! controllers. `verification` detects a metadata directory that is outdated or a copy, using the rules in `history` and
+//! `participation`.
 
 pub(super) mod catch_up;
 pub(super) mod description;
@@ -15,8 +15,10 @@ pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
 mod slow_voters;
-mod starvation;
 mod state;
+mod succession;
+#[cfg(test)]
+mod succession_tests;
 mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,24 +26,23 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::error::{ClientWriteError, RaftError};
-use openraft::storage::RaftLogStorage;
-use openraft::{Config, ServerState, SnapshotPolicy};
+use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
+use openraft::storage::{RaftLogReader, RaftLogStorage};
+use openraft::{Config, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
 use raftsman_rpc::metadata::Batch;
 use raftsman_rpc::raft::Checkpoint;
 use raftsman_types::{BrokerId, Counter};
-use tokio::sync::{Notify, watch};
-use tokio::time::Instant;
+use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
+use self::election::Election;
 use self::slow_voters::SlowVoters;
-use self::starvation::Starvation;
 pub(crate) use self::state::QuorumState;
 use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
-use crate::raft::network::NetworkFactory;
+use crate::raft::network::Transport;
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::contacts::Contacts;
 use crate::raft::network::peers::Peers;
@@ -50,10 +51,17 @@ use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::feed::MetadataFeed;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
-use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, Raft, Vote};
+use crate::raft::storage::state_machine::StateMachine;
+use crate::raft::types::pace::PacedInstant;
+use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, TypeConfig, Vote};
 
 /// How long a proposal may take before its outcome counts as unknown.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause before a proposal is repeated that the leader cannot accept yet.
+const PROPOSAL_RETRY: Duration = Duration::from_millis(2);
+/// An active leader's clock runs this much slower, so that it waits as long for its majority as a follower waits for it.
+/// Otherwise check-quorum would turn every pause of one lease into an election.
+const LEADER_PACE: u32 = 2;
 
 /// The minimum interval between checks for a stalled flush of the metadata store.
 const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -65,7 +73,8 @@ const RESTART: &str = "Check the disk, and start the node again";
 
 /// This controller's part of the quorum: Raft and everything that it needs.
 pub(crate) struct Quorum {
-    pub(super) raft: Raft,
+    pub(super) raft: Raft<TypeConfig, StateMachine>,
+    transport: Arc<Transport>,
     pub(super) log: LogStore,
     pub(super) identity: Arc<Identity>,
     pub(super) address_book: Arc<AddressBook>,
@@ -86,23 +95,21 @@ pub(crate) struct Quorum {
     pub(super) changing_voters: tokio::sync::Mutex<()>,
     /// Configured controllers that belong to another cluster, with their addresses.
     pub(super) in_other_clusters: Mutex<BTreeMap<BrokerId, String>>,
-    /// Notified when another controller reports that the leader is dead.
-    pub(super) leader_suspected: Notify,
+    election: Election,
     /// The longest round trip to another controller.
     farthest: watch::Sender<Duration>,
     slow_voters: SlowVoters,
-    starvation: Starvation,
-    /// The Raft vote (term and leader id) of the newest leader that has sent a request to this controller.
-    announced_leader: watch::Sender<Option<Vote>>,
+    /// The newest leader that this controller knows of, and since when.
+    newest_leader: watch::Sender<Option<(Vote, PacedInstant)>>,
+    /// That leader, while it is silent or has no majority.
+    lost_leader: watch::Sender<Option<Vote>>,
     /// The fatal error that stops this controller.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the metadata store is stuck.
     stalled: watch::Sender<bool>,
-    /// How long a leader may go without a response from a majority before it assumes that it may have been replaced.
-    /// The time is measured on openraft's clock.
-    quorum_silence: Duration,
-    /// The latest term in which this controller was the leader, and when that leadership began.
-    leads_since: Mutex<(u64, Instant)>,
+    /// How long a follower rejects candidates after a request from its leader, on openraft's clock.
+    lease: Duration,
+    heartbeat_interval: Duration,
     /// The number of leaders seen since startup, counting each once per term.
     elections: Counter,
 }
@@ -125,19 +132,17 @@ pub(crate) enum Proposal {
 fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     let config = Config {
         cluster_name: "raftsman".to_owned(),
-        heartbeat_interval: timings.heartbeat_ms,
-        // Disable openraft's heartbeats, and use `send_heartbeats` instead. When round trips between controllers are
-        // long, the `distance` module slows openraft's clock down, which would make its heartbeats too infrequent.
-        enable_heartbeat: false,
+        heartbeat_interval: timings.heartbeat_ms * 3 / 2 / u64::from(LEADER_PACE),
+        enable_pre_vote: Some(true),
+        quorum_loss_probe_interval: Some(2 * timings.election_timeout_max_ms),
+        enable_leader_restore: Some(false),
         // Elections start disabled, except on a new controller. The `verification` module enables them once it has
         // checked that this controller's metadata directory is neither outdated nor a copy.
         enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
         election_timeout_max: timings.election_timeout_max_ms,
-        // The timeout is long, because a follower responds to the last chunk only after it has installed and flushed
-        // the snapshot.
-        install_snapshot_timeout: 10_000,
-        snapshot_max_chunk_size: 256 << 10,
+        // The network limits the time for each chunk instead.
+        install_snapshot_timeout: 3_600_000,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timings.snapshot_after_entries),
         max_in_snapshot_log_to_keep: timings.entries_kept,
         replication_lag_threshold: timings.snapshot_after_entries,
@@ -158,22 +163,24 @@ impl Quorum {
         let contacts = Arc::<Contacts>::default();
         let peers = Arc::new(Peers::new(config.controller_security.clone()));
         let acknowledgements = Arc::new(storage.acknowledgements);
-        let network = NetworkFactory {
+        let transport = Arc::new(Transport {
+            log: storage.log.clone(),
             acknowledgements: acknowledgements.clone(),
             identity: identity.clone(),
             address_book: address_book.clone(),
             contacts: contacts.clone(),
             peers: peers.clone(),
-        };
+            bulk_peers: Peers::new(config.controller_security.clone()),
+        });
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         if let Some(vote) = vote.filter(|vote| vote.committed) {
-            // A committed vote tells openraft who the leader is. Mark the stored vote as uncommitted, so that this node
-            // starts without a known leader. Otherwise a former leader would resume its term, although its log may have
-            // been rolled back. And a former follower would reject candidates until the old leader's lease expires.
+            // Start without a known leader. After a restart of all voters, each would otherwise send the brokers to the
+            // former leader, and reject candidates until that leader's lease expires.
             log.save_vote(&Vote { committed: false, ..vote }).await.map_err(|e| format!("Raft cannot start: {e}"))?;
         }
         let is_new = identity.binding().is_none();
+        let network = transport.clone();
         let raft = Raft::new(identity.raft_id(), Arc::new(raft_config), network, storage.log, storage.state_machine)
             .await
             .map_err(|e| format!("Raft cannot start: {e}"))?;
@@ -182,6 +189,7 @@ impl Quorum {
         raft.runtime_config().elect(is_new);
         Ok(Arc::new(Quorum {
             raft,
+            transport,
             log,
             identity,
             address_book,
@@ -197,18 +205,16 @@ impl Quorum {
             initial_users: config.defaults.initial_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),
             in_other_clusters: Mutex::default(),
-            leader_suspected: Notify::new(),
+            election: Election::new(),
             farthest: watch::Sender::new(Duration::ZERO),
             slow_voters: SlowVoters::default(),
-            starvation: Starvation::default(),
-            announced_leader: watch::Sender::new(None),
+            lost_leader: watch::Sender::new(None),
+            newest_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
-            // A leader waits for twice the election timeout before it assumes that it has lost its majority, so that
-            // one slow disk does not end its leadership.
-            quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
+            lease: Duration::from_millis(config.raft.election_timeout_max_ms),
+            heartbeat_interval: Duration::from_millis(config.raft.heartbeat_ms),
             unclean_elections: Counter::default(),
-            leads_since: Mutex::new((0, Instant::now())),
             elections: Counter::default(),
         }))
     }
@@ -260,54 +266,48 @@ impl Quorum {
     /// Proposes an entry to Raft, and waits until this controller has applied it.
     pub async fn propose(&self, entry: &MetadataEntry) -> Proposal {
         let encoded = EncodedEntry(Batch::from(entry).to_bytes());
-        let writing = tokio::time::timeout(PROPOSAL_TIMEOUT, self.raft.client_write(encoded));
-        let written = tokio::select! {
-            written = writing => written,
+        let proposal = tokio::select! {
+            written = tokio::time::timeout(PROPOSAL_TIMEOUT, self.write(encoded)) => written.unwrap_or(Proposal::Unknown),
             // The local store has stalled, but the other controllers may have the entry and may still commit it.
-            () = self.wait_for_stall() => return Proposal::Unknown,
+            () = self.wait_for_stall() => Proposal::Unknown,
         };
-        match written {
-            Ok(Ok(written)) => match written.data {
-                Applied::Entry { outcome, version } => {
-                    if outcome == EntryOutcome::Applied {
-                        self.unclean_elections.add(measures::unclean_elections(entry));
+        if let Proposal::Applied { outcome: EntryOutcome::Applied, .. } = proposal {
+            self.unclean_elections.add(measures::unclean_elections(entry));
+        }
+        proposal
+    }
+
+    async fn write(&self, entry: EncodedEntry) -> Proposal {
+        loop {
+            match self.raft.client_write(entry.clone()).await.map(|written| written.data) {
+                Ok(Applied::Entry { outcome, version }) => return Proposal::Applied { outcome, version },
+                Ok(Applied::Nothing) => return Proposal::Unknown,
+                Err(RaftError::APIError(ClientWriteError::ForwardToLeader(rejection))) => {
+                    if rejection.reason == ForwardReason::NotLeader || self.leader().is_none() {
+                        return Proposal::Rejected;
                     }
-                    Proposal::Applied { outcome, version }
+                    // The leader is waiting for its first acknowledgement, or for the end of a transfer.
+                    tokio::time::sleep(PROPOSAL_RETRY).await;
                 }
-                Applied::Nothing => Proposal::Unknown,
-            },
-            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Proposal::Rejected,
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "a metadata entry's outcome is unknown");
-                Proposal::Unknown
+                // This includes an entry that was truncated here. Another voter may still have it, and commit it.
+                Err(error) => {
+                    tracing::warn!(%error, "a metadata entry's outcome is unknown");
+                    return Proposal::Unknown;
+                }
             }
-            Err(_) => Proposal::Unknown,
         }
     }
 
-    /// Sends heartbeats while this controller is the leader. When round trips between controllers are long, openraft's
-    /// clock is slowed down, and its own heartbeats would then be too infrequent.
-    ///
-    /// No heartbeats are sent while the metadata store is stalled, so that the other voters elect a new leader. The
-    /// stall needs an explicit check, because Raft keeps running unless it is itself waiting for the stuck flush.
-    pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
-        let mut metrics = self.metrics();
-        while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {
-            let is_stalled = *self.stalled.borrow();
-            if !is_stalled && self.raft.trigger().heartbeat().await.is_err() {
-                return;
-            }
-            tokio::time::sleep(every).await;
-        }
-    }
-
-    /// Detects a stalled metadata store: a flush that has lasted long enough for the other controllers to elect a new
-    /// leader. Until that flush completes, this controller does not act as the leader, and reports no leader.
+    /// Detects a stalled metadata store: a flush that lasts longer than two leases. Until that flush completes, this
+    /// controller reports no leader and sends no heartbeats, so that the other voters elect one of themselves.
     pub async fn watch_store(self: Arc<Quorum>) {
         loop {
             let waited = self.log.flush_duration();
-            let stalled = waited > self.quorum_silence + self.majority_flush_time();
+            let stalled = waited > 2 * self.lease + self.majority_flush_time();
             let changed = self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled);
+            if changed {
+                self.raft.runtime_config().heartbeat(!stalled);
+            }
             match (changed, stalled) {
                 (false, _) => {}
                 (true, true) => tracing::warn!(
@@ -316,8 +316,8 @@ impl Quorum {
                 ),
                 (true, false) => tracing::info!("the metadata store's disk responds again"),
             }
-            // Sleep until the earliest time at which a flush could have lasted longer than `quorum_silence`.
-            tokio::time::sleep(self.quorum_silence.saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
+            // Sleep until the earliest time at which a flush could be stalled.
+            tokio::time::sleep((2 * self.lease).saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
         }
     }
 

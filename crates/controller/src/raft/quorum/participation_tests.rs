@@ -1,4 +1,3 @@
-use openraft::CommittedLeaderId;
 use raftsman_rpc::raft::Comparison;
 
 use super::description::Description;
@@ -6,10 +5,10 @@ use super::history::LogReport;
 use super::participation::Participation::{Full, Outdated, Replaced, Unverified};
 use super::participation::{Conflict, Own, Participation};
 use crate::raft::membership::voter_sets::tests::{membership, node};
-use crate::raft::types::{LogId, RaftId};
+use crate::raft::types::{LogId, RaftId, log_id_at};
 
 fn entry(index: u64) -> LogId {
-    LogId::new(CommittedLeaderId::new(1, 1), index)
+    log_id_at(1, 1, index)
 }
 
 fn log(process_id: u64, end: u64) -> LogReport {

@@ -1,6 +1,6 @@
 //! Keeps the quorum working while it cannot form a majority without a voter that has a slow disk.
 //!
-//! A voter responds to a vote or an append only after a flush. Raft's timeouts are therefore extended according to the
+//! A voter responds to a candidate or a new leader only after a flush. Raft's timeouts are therefore extended according to the
 //! flush time of the fastest majority of voters. A slow voter outside that majority has no effect on the timeouts.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_rpc::raft as pb;
 use raftsman_types::CollectMap;
 
 use super::Quorum;
-use crate::raft::types::{Metrics, RaftId, Vote};
+use super::succession::Position;
+use crate::raft::types::{Membership, RaftId, Vote};
 
 /// A disk whose flush takes longer than this is considered stalled, and no timeout is extended for it.
 const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
@@ -40,32 +40,27 @@ impl Quorum {
     }
 
     /// Adapts the timeouts to the flush times of the voters that have responded.
-    pub(super) fn adapt_to_flush_times(&self, metrics: &Metrics, responses: &[(RaftId, pb::LogPositionReply)]) {
-        let others = responses.iter().map(|(id, response)| (*id, Duration::from_millis(response.flush_ms)));
-        let flush_times = others.chain([(metrics.id, self.log.expected_flush_time())]).collect_map();
-        let voter_sets = metrics.membership_config.membership().get_joint_config();
+    pub(super) fn adapt_to_flush_times(&self, membership: &Membership, positions: &[Position]) {
+        let flush_times = positions.iter().map(|it| (it.id, it.flush_time)).collect_map();
+        let voter_sets = membership.get_joint_config();
         let time = voter_sets.iter().filter_map(|voters| flush_time_of_majority(voters, &flush_times)).max();
-        // The configured timeouts already cover flushes shorter than half a heartbeat interval.
-        let time = time.filter(|time| *time >= self.heartbeat_interval() / 2);
+        // The configured timeouts already cover shorter flushes.
+        let time = time.filter(|time| *time >= self.heartbeat_interval / 2);
         *self.slow_voters.majority_flush_time.lock() = time.unwrap_or_default();
-        self.update_pace();
     }
 
-    /// Polls the voters for their flush times, but only while one of these conditions holds: there is no leader, a
-    /// majority of voters is slow to acknowledge, or every majority is known to include a slow disk.
+    /// Polls the voters for their flush times, but only while there is no leader, this controller's disk is slow, or
+    /// every majority is known to include a slow disk.
     pub async fn measure_flush_times(self: Arc<Quorum>) {
-        let late = 3 * self.heartbeat_interval();
-        let is_due = |metrics: &Metrics| {
-            metrics.current_leader.is_none()
-                || metrics.millis_since_quorum_ack.is_some_and(|ms| Duration::from_millis(ms) > late)
-                || !self.majority_flush_time().is_zero()
-        };
-        let mut updates = self.metrics();
-        while updates.wait_for(is_due).await.is_ok() {
-            let metrics = updates.borrow().clone();
-            let responses = self.positions(None, &metrics, self.with_distance(MEASURE_INTERVAL)).await;
-            self.adapt_to_flush_times(&metrics, &responses);
-            tokio::time::sleep(MEASURE_INTERVAL).await;
+        let mut metrics = self.metrics();
+        loop {
+            let is_slow = self.log.flush_duration() > self.lease / 2 || !self.majority_flush_time().is_zero();
+            if is_slow || self.leader().is_none() {
+                self.positions(None, MEASURE_INTERVAL).await;
+                tokio::time::sleep(MEASURE_INTERVAL).await;
+            } else if metrics.changed().await.is_err() {
+                return;
+            }
         }
     }
 

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use openraft::ServerState;
-use openraft::error::Fatal;
+use openraft::errors::Fatal;
+use openraft::{Instant, ServerState};
 use raftsman_net::runtime::boxed;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
-use super::{Quorum, RESTART};
+use super::{LEADER_PACE, Quorum, RESTART};
+use crate::raft::membership::voter_sets::is_majority;
 use crate::raft::network::contacts::Contact;
-use crate::raft::types::pace::real;
+use crate::raft::types::pace::{PacedInstant, set_pace};
 use crate::raft::types::{Metrics, QuorumNode, RaftId, Vote};
 
 /// The quorum as this controller sees it.
@@ -34,16 +34,58 @@ pub(crate) struct Member {
     pub last_log_index: u64,
 }
 
+/// Returns the leader and its term according to Raft, which keeps a silent leader until an election starts.
+pub(super) fn current_leader(metrics: &Metrics) -> Option<Vote> {
+    metrics.current_leader.map(|id| Vote::new_committed(metrics.current_term, id))
+}
+
 impl Quorum {
-    /// Records that a leader has sent a request to this controller. `vote` identifies that leader and its term.
+    /// Records that `vote` identifies an elected leader, and counts the election if that leader is new.
     pub(super) fn note_leader(&self, vote: Vote) {
-        self.announced_leader.send_if_modified(|known| {
-            let is_newer = Some(vote) > *known;
+        self.newest_leader.send_if_modified(|known| {
+            let is_newer = known.is_none_or(|(known, _)| vote > known);
             if is_newer {
-                *known = Some(vote);
+                *known = Some((vote, PacedInstant::now()));
+                self.elections.add(1);
             }
             is_newer
         });
+    }
+
+    /// Detects that the leader has lost its majority, or this follower its leader. Must run on Raft's thread.
+    pub(super) fn check_contact(&self) {
+        let metrics = self.metrics().borrow().clone();
+        let leads = metrics.state == ServerState::Leader;
+        if let Some(own) = current_leader(&metrics).filter(|_| leads) {
+            self.note_leader(own);
+        }
+        let (contact, limit) = match leads {
+            true => (metrics.last_quorum_acked, self.lease),
+            false => (metrics.last_leader_contact, 2 * self.lease),
+        };
+        let is_alone = leads && is_majority(metrics.membership_config.membership(), |id| id == metrics.id);
+        let is_silent = |since: PacedInstant| contact.map_or(since, |at| since.max(*at)).elapsed() > limit;
+        let lost =
+            self.newest_leader.borrow().filter(|(_, since)| !is_alone && is_silent(*since)).map(|(vote, _)| vote);
+        self.lost_leader.send_if_modified(|before| std::mem::replace(before, lost) != lost);
+        set_pace(self.pace() * if leads && lost.is_none() { LEADER_PACE.into() } else { 1.0 });
+    }
+
+    /// Returns the leader that the brokers should use.
+    ///
+    /// A leader without a majority keeps its role in Raft until it hears of a successor. If it still responded to
+    /// heartbeats, its brokers would keep leading partitions for which the majority has elected new leaders.
+    pub(in crate::raft) fn leader(&self) -> Option<(RaftId, QuorumNode)> {
+        let metrics = self.metrics();
+        let metrics = metrics.borrow();
+        // With a slow disk, the metrics show a new leader seconds after its first request.
+        let successor = self.newest_leader.borrow().map(|(vote, _)| vote).filter(|vote| *vote > metrics.vote);
+        let leader = successor.or(current_leader(&metrics))?;
+        if *self.lost_leader.borrow() == Some(leader) || *self.stalled.borrow() {
+            return None;
+        }
+        let id = leader.leader_id.node_id;
+        Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
     }
 
     pub fn watch_state(self: &Arc<Quorum>) -> watch::Receiver<QuorumState> {
@@ -53,19 +95,19 @@ impl Quorum {
         tokio::spawn(boxed(async move {
             let mut metrics = quorum.metrics();
             let mut stalled = quorum.watch_stalls();
-            let mut announced_leader = quorum.announced_leader.subscribe();
-            let mut last_leader = None;
+            let mut newest_leader = quorum.newest_leader.subscribe();
+            let mut lost_leader = quorum.lost_leader.subscribe();
             loop {
                 let changed = tokio::select! {
                     changed = metrics.changed() => changed,
                     changed = stalled.changed() => changed,
-                    changed = announced_leader.changed() => changed,
+                    changed = newest_leader.changed() => changed,
+                    changed = lost_leader.changed() => changed,
                 };
                 if changed.is_err() || sender.is_closed() {
                     return;
                 }
                 let state = quorum.state();
-                quorum.count_election(&state, &mut last_leader);
                 sender.send_if_modified(|before| {
                     let changed = *before != state;
                     *before = state;
@@ -97,21 +139,8 @@ impl Quorum {
                 last_log_index: self.known_log_index(*id, &metrics),
             })
             .collect();
-        // Report no leader if this controller leads but is partitioned from the majority. In Raft, such a leader keeps
-        // its role until it hears of a successor. It can commit nothing, but would still respond to brokers'
-        // heartbeats. Those brokers would then keep leading partitions for which the majority has already elected new
-        // leaders.
-        let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
-        // Also report no leader while the metadata store is stalled, because Raft is then blocked and its metrics may
-        // be stale.
-        let is_out = is_partitioned || *self.stalled.borrow();
-        // If a newer leader has sent a request to this controller, report that leader instead of the one in Raft's
-        // metrics. With a slow disk, the metrics lag by seconds. Brokers would meanwhile send their heartbeats to this
-        // controller, and the new leader would fence them all.
-        let successor = self.announced_leader.borrow().filter(|vote| *vote > metrics.vote);
-        let leads = metrics.state == ServerState::Leader && !is_out && successor.is_none();
-        let leader = successor.map(|vote| vote.leader_id.node_id).or(metrics.current_leader).filter(|_| !is_out);
-        let leader = leader.and_then(|id| membership.get_node(&id).cloned());
+        let (leader_id, leader) = self.leader().unzip();
+        let leads = metrics.state == ServerState::Leader && leader_id == Some(metrics.id);
         QuorumState {
             leads_in_term: leads.then_some(metrics.current_term),
             leader_address: leader.as_ref().map(|node| self.address_book.address_of(node)),
@@ -123,19 +152,6 @@ impl Quorum {
     /// Returns the times at which a member last responded and was last caught up. Only the leader tracks these times.
     pub fn contact(&self, member: &Member) -> Contact {
         self.contacts.of(member.raft_id)
-    }
-
-    /// Whether this leader has gone longer than `quorum_silence` without a response from a majority of the voters.
-    /// Before the first such response, the time is measured from the start of the leadership.
-    fn is_silent(&self, metrics: &Metrics) -> bool {
-        if let Some(ms) = metrics.millis_since_quorum_ack {
-            return u128::from(ms) > self.quorum_silence.as_millis();
-        }
-        let mut leads_since = self.leads_since.lock();
-        if leads_since.0 != metrics.current_term {
-            *leads_since = (metrics.current_term, Instant::now());
-        }
-        leads_since.1.elapsed() > real(self.quorum_silence)
     }
 
     fn known_log_index(&self, id: RaftId, metrics: &Metrics) -> u64 {

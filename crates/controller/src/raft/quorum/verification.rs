@@ -20,8 +20,7 @@ use super::history::{LogReport, contradict};
 use super::participation::{Conflict, Own, Participation};
 use super::{Quorum, RESTART};
 use crate::raft::membership::voter_sets::awaits_promotion;
-use crate::raft::types::pace::real;
-use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_after};
+use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote, format_address, vote_after};
 
 /// The minimum interval between flushes of `Acknowledgements`, the table of each member's last acknowledged entry.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
@@ -76,14 +75,11 @@ impl Quorum {
         }
     }
 
-    pub(super) fn leader_heard_at(&self) -> Option<Instant> {
-        *self.verification.leader_heard.lock()
-    }
-
     /// Whether this controller leads, or has just heard from a leader.
     pub(in crate::raft) fn has_leader(&self) -> bool {
-        let heard = self.leader_heard_at();
-        heard.is_some_and(|at| at.elapsed() < real(self.quorum_silence)) || self.state().leads_in_term.is_some()
+        let heard = *self.verification.leader_heard.lock();
+        heard.is_some_and(|at| at.elapsed() < self.lease.mul_f64(2.0 * self.pace()))
+            || self.state().leads_in_term.is_some()
     }
 
     /// Returns why this controller cannot vote yet. Returns `None` if it can vote, or if it is a caught-up observer
@@ -105,7 +101,9 @@ impl Quorum {
 
     fn set_participation(&self, next: Participation) {
         let before = self.verification.participation.send_replace(Some(next));
-        self.update_election_timer();
+        if before != Some(Participation::Full) || next != Participation::Full {
+            self.raft.runtime_config().elect(self.may_campaign());
+        }
         let path = self.address_book.metadata_dir().display();
         let index = |log_id: Option<LogId>| log_id.map_or(0, |log_id| log_id.index);
         match (before, next) {
@@ -205,6 +203,7 @@ impl Quorum {
 
     async fn try_verify(&self) -> io::Result<Vec<Description>> {
         let responses = self.describe_and_compare(self.addresses_to_verify()).await?;
+        self.disconnect_from_wrong_nodes(&responses);
         let binding = self.identity.binding();
         let node = self.address_book.own();
         let membership = self.metrics().borrow().membership_config.membership().clone();
@@ -253,7 +252,7 @@ impl Quorum {
         let mut voters = peers.iter().filter(|peer| own.log.voters.contains(&peer.raft_id));
         let is_best = voters.all(|it| rank(own.log.last_log_id, own.raft_id) > rank(it.log.last_log_id, it.raft_id));
         if !could_campaign && !own.has_leader && informed.is_none() && is_best {
-            self.elect().await;
+            self.elect(true).await;
         }
         Ok(responses)
     }
@@ -309,7 +308,7 @@ impl Quorum {
     ///
     /// # Errors
     /// Returns the reason why this controller does not vote for the candidate.
-    pub(in crate::raft) async fn check_candidate(&self, request: &VoteRequest<RaftId>) -> Result<(), String> {
+    pub(in crate::raft) async fn check_candidate(&self, request: &VoteRequest<TypeConfig>) -> Result<(), String> {
         if self.participation() != Participation::Full {
             self.verify().await;
         }

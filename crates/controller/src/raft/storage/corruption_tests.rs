@@ -2,11 +2,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt};
-use openraft::testing::blank_ent;
 use raftsman_types::{BrokerId, DirectoryId};
 
 use super::log_store::read_entries;
 use super::salvage::{open_for_salvage, set_aside};
+use super::tests::blank;
 use super::{OpenError, Storage};
 use crate::raft::types::Vote;
 
@@ -23,7 +23,7 @@ async fn written_files() -> Vec<(PathBuf, Vec<u8>)> {
     for run in [0..ENTRIES / 2, ENTRIES / 2..ENTRIES] {
         let mut storage = open(home.path()).unwrap();
         for index in run.clone() {
-            storage.log.blocking_append([blank_ent(1, 1, index)]).await.unwrap();
+            storage.log.blocking_append([blank(index)]).await.unwrap();
         }
         storage.log.save_vote(&Vote::new(run.end, 1)).await.unwrap();
     }
@@ -104,7 +104,7 @@ async fn all_entries_are_salvaged_if_the_data_file_is_intact() {
 #[tokio::test]
 async fn a_store_without_a_flush_marker_opens() {
     let home = tempfile::tempdir().unwrap();
-    open(home.path()).unwrap().log.blocking_append([blank_ent(1, 1, 0)]).await.unwrap();
+    open(home.path()).unwrap().log.blocking_append([blank(0)]).await.unwrap();
     fs::remove_file(home.path().join("store/writes")).unwrap();
     assert!(!open(home.path()).unwrap().log.is_pristine().unwrap());
 }

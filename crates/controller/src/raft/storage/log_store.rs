@@ -4,8 +4,9 @@ use std::ops::{Bound, ControlFlow, RangeBounds};
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::storage::{LogFlushed, RaftLogReader, RaftLogStorage};
+use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::{LogState, OptionalSend};
+use parking_lot::Mutex;
 use prost::Message;
 use raftsman_rpc::raft as pb;
 
@@ -13,7 +14,7 @@ use super::snapshot_file::SnapshotProgress;
 use crate::raft::kv::{GroupCommit, MetaStore, Write, corruption, crc32c, seal, seal_chunks, unseal, unseal_chunk};
 use crate::raft::types::convert::{entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, vote_from_pb, vote_to_pb};
 use crate::raft::types::pace::Pause;
-use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
+use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 
 const VOTE: &[u8] = b"mvote";
 const COMMITTED: &[u8] = b"mcommitted";
@@ -31,6 +32,7 @@ const CHECKPOINT_ENTRIES: u64 = 4;
 pub(crate) struct LogStore {
     store: Arc<dyn MetaStore>,
     commit: Arc<GroupCommit>,
+    last_flushed: Arc<Mutex<Option<LogId>>>,
     /// Tracks the last index that a snapshot on disk covers, so that a purge can wait for the snapshot. `None` in
     /// openraft's own test suite, which purges without snapshots.
     snapshots: Option<SnapshotProgress>,
@@ -179,7 +181,7 @@ fn put_entries(entries: impl Iterator<Item = Entry>) -> io::Result<Vec<Write>> {
 
 impl LogStore {
     pub(super) fn new(store: Arc<dyn MetaStore>, commit: Arc<GroupCommit>) -> LogStore {
-        LogStore { store, commit, snapshots: None }
+        LogStore { store, commit, last_flushed: Arc::default(), snapshots: None }
     }
 
     /// Delays the purging of log entries until a snapshot on disk covers them.
@@ -225,6 +227,11 @@ impl LogStore {
     /// Returns the id of the last log entry, or of the last purged entry if the log is empty.
     pub fn last_log_id(&self) -> io::Result<Option<LogId>> {
         Ok(self.state()?.last_log_id)
+    }
+
+    /// Returns the last entry that this process has flushed. A leader can commit an entry before its own flush ends.
+    pub fn last_flushed(&self) -> Option<LogId> {
+        *self.last_flushed.lock()
     }
 
     /// Returns the log id at `index` with a checksum of the last few entries up to it, for comparing two members' logs.
@@ -282,7 +289,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> Result<Vec<Entry>, StorageError> {
+    ) -> io::Result<Vec<Entry>> {
         let from = match range.start_bound() {
             Bound::Included(index) => *index,
             Bound::Excluded(index) => index + 1,
@@ -296,80 +303,82 @@ impl RaftLogReader<TypeConfig> for LogStore {
         if from >= to {
             return Ok(Vec::new());
         }
-        Ok(self.read(from, to, usize::MAX).map_err(|e| StorageIOError::read_logs(&e))?)
+        self.read(from, to, usize::MAX)
     }
 
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, StorageError> {
-        Ok(self.read(start, end, MAX_READ_BYTES).map_err(|e| StorageIOError::read_logs(&e))?)
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        let Some(sealed) = self.store.get(VOTE)? else { return Ok(None) };
+        let vote = pb::BallotVote::decode(unseal(VOTE, &sealed)?).map_err(corrupt)?;
+        Ok(Some(vote_from_pb(&vote)))
+    }
+
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        self.read(start, end, MAX_READ_BYTES)
     }
 }
 
 impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = LogStore;
 
-    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
-        Ok(self.state().map_err(|e| StorageIOError::read_logs(&e))?)
+    async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
+        self.state()
     }
 
     async fn get_log_reader(&mut self) -> LogStore {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        self.store.write(vec![Self::put(VOTE, &vote_to_pb(vote))]).map_err(|e| StorageIOError::write_vote(&e))?;
-        Ok(self.flush().await.map_err(|e| StorageIOError::write_vote(&e))?)
-    }
-
-    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        let read = || -> io::Result<Option<Vote>> {
-            let Some(sealed) = self.store.get(VOTE)? else { return Ok(None) };
-            let vote = pb::BallotVote::decode(unseal(VOTE, &sealed)?).map_err(corrupt)?;
-            Ok(Some(vote_from_pb(&vote)))
-        };
-        Ok(read().map_err(|e| StorageIOError::read_vote(&e))?)
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        self.store.write(vec![Self::put(VOTE, &vote_to_pb(vote))])?;
+        self.flush().await
     }
 
     /// Stores the commit index without flushing it. If a power failure leaves an older value, Raft learns the index
     /// again.
-    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let write = match &committed {
             Some(log_id) => Self::put(COMMITTED, &log_id_to_pb(log_id)),
             None => Write::Remove(COMMITTED.to_vec()),
         };
-        Ok(self.store.write(vec![write]).map_err(|e| StorageIOError::write(&e))?)
+        self.store.write(vec![write])
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        Ok(self.read_log_id(COMMITTED).map_err(|e| StorageIOError::read(&e))?)
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
+        self.read_log_id(COMMITTED)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        write_entries(&*self.store, entries.into_iter()).map_err(|e| StorageIOError::write_logs(&e))?;
-        // Flush before returning. A background flush would gain nothing, because openraft does no other work until
-        // `callback` reports that the entries are on disk.
-        callback.log_io_completed(self.flush().await);
+        let mut last = None;
+        write_entries(&*self.store, entries.into_iter().inspect(|entry| last = Some(entry.log_id)))?;
+        let last_flushed = self.last_flushed.clone();
+        self.commit.flush(move |flushed| {
+            if flushed.is_ok() {
+                *last_flushed.lock() = last;
+            }
+            callback.io_completed(flushed);
+        });
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        let removals =
-            self.remove_keys(&log_key(log_id.index, 0), &[b'l' + 1]).map_err(|e| StorageIOError::write_logs(&e))?;
-        self.store.write(removals).map_err(|e| StorageIOError::write_logs(&e))?;
-        Ok(self.flush().await.map_err(|e| StorageIOError::write_logs(&e))?)
+    async fn truncate_after(&mut self, last_kept: Option<LogId>) -> io::Result<()> {
+        let first = last_kept.map_or_else(|| log_key(0, 0), |log_id| log_key_after(log_id.index));
+        self.store.write(self.remove_keys(&first, &[b'l' + 1])?)?;
+        self.flush().await?;
+        *self.last_flushed.lock() = last_kept;
+        Ok(())
     }
 
-    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         if let Some(snapshots) = &self.snapshots {
-            snapshots.wait_for(log_id.index).await.map_err(|e| StorageIOError::write_logs(&e))?;
+            snapshots.wait_for(log_id.index).await?;
         }
-        let mut batch =
-            self.remove_keys(b"l", &log_key_after(log_id.index)).map_err(|e| StorageIOError::write_logs(&e))?;
+        let mut batch = self.remove_keys(b"l", &log_key_after(log_id.index))?;
         batch.push(Self::put(PURGED, &log_id_to_pb(&log_id)));
-        self.store.write(batch).map_err(|e| StorageIOError::write_logs(&e))?;
-        Ok(self.flush().await.map_err(|e| StorageIOError::write_logs(&e))?)
+        self.store.write(batch)?;
+        self.flush().await
     }
 }

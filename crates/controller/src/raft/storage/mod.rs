@@ -17,7 +17,7 @@ mod power_cut_tests;
 pub(super) mod salvage;
 mod shortage;
 pub(super) mod snapshot_file;
-mod state_machine;
+pub(super) mod state_machine;
 pub(super) mod stopped;
 mod store_upgrade;
 #[cfg(test)]

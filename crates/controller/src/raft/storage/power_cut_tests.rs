@@ -7,13 +7,13 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
-use openraft::{CommittedLeaderId, EntryPayload, RaftSnapshotBuilder};
+use openraft::{EntryPayload, RaftSnapshotBuilder};
 use raftsman_metadata::{ConfigResource, MetadataEntry, MetadataRecord};
 use raftsman_rpc::metadata::Batch;
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
 use super::Storage;
-use crate::raft::types::{EncodedEntry, Entry, LogId, Vote};
+use crate::raft::types::{EncodedEntry, Entry, LogId, Vote, log_id_at};
 
 /// Opens the store under test. Also returns the path of the file in which the writer lists its flushed writes.
 fn trial() -> (Storage, PathBuf) {
@@ -23,7 +23,7 @@ fn trial() -> (Storage, PathBuf) {
 }
 
 fn log_id(index: u64) -> LogId {
-    LogId::new(CommittedLeaderId::new(1 + index / 100, 1), index)
+    log_id_at(1 + index / 100, 1, index)
 }
 
 /// Builds an entry whose size depends on `index`. Most entries have up to 40 KB, and every eighth has 250 KB.
@@ -50,7 +50,7 @@ async fn power_cut_writer() {
         }
         storage.log.blocking_append([entry(index)]).await.unwrap();
         writeln!(acks, "entry {index}").unwrap();
-        storage.state_machine.apply([entry(index)]).await.unwrap();
+        storage.state_machine.apply_entries(vec![entry(index)]).await.unwrap();
         if index % 150 == 149 {
             storage.state_machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
             storage.log.purge(log_id(index - 20)).await.unwrap();

@@ -5,8 +5,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use openraft::storage::RaftStateMachine;
-
 use super::feed::MetadataFeed;
 use super::log_store::read_entries;
 use super::snapshot_file::SnapshotDirectory;
@@ -75,7 +73,7 @@ pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
         for index in state.applied_index().map_or(0, |index| index + 1).. {
             let read = unless_corrupt(read_entries(&store, index, index + 1, usize::MAX))?;
             let Some(entries) = read.filter(|entries| !entries.is_empty()) else { break };
-            state.apply(entries).await.map_err(io::Error::other)?;
+            state.apply_entries(entries).await?;
         }
     }
     if feed.image().cluster_id.is_none() {

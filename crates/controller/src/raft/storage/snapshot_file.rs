@@ -289,7 +289,7 @@ mod tests {
         assert!(parts(&image).count() > 2);
         assert!(parts(&image).all(|part| part.encoded_len() <= 256 << 10));
         assert_eq!(parts(&MetadataImage::default()).count(), 1, "an empty image has a last part too");
-        let meta = SnapshotMeta { snapshot_id: "s".into(), ..SnapshotMeta::default() };
+        let meta = SnapshotMeta::default();
         let (meta_back, image_back) = decode(&encode(&meta, &image)).unwrap();
         assert_eq!((meta_back, image_back), (meta, image));
     }
@@ -311,7 +311,7 @@ mod tests {
         let directory = SnapshotDirectory::open(home.path().join("snapshots")).unwrap();
         assert_eq!(directory.read_current().unwrap(), None);
         directory.write(&SnapshotMeta::default(), b"first").unwrap();
-        let log_id = crate::raft::types::LogId::new(openraft::CommittedLeaderId::new(1, 1), 12);
+        let log_id = crate::raft::types::log_id_at(1, 1, 12);
         let later = SnapshotMeta { last_log_id: Some(log_id), ..SnapshotMeta::default() };
         directory.write(&later, b"second").unwrap();
         let path = home.path().join("snapshots");

@@ -1,9 +1,10 @@
-use std::io::{self, Cursor};
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::storage::{RaftSnapshotBuilder, RaftStateMachine, Snapshot};
+use futures::{Stream, TryStreamExt};
+use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
 use raftsman_rpc::metadata::Batch;
@@ -11,9 +12,7 @@ use raftsman_rpc::metadata::Batch;
 use super::feed::MetadataFeed;
 use super::shortage::shortage;
 use super::snapshot_file::{self, SnapshotDirectory};
-use crate::raft::types::{
-    Applied, EncodedEntry, Entry, LogId, SnapshotMeta, StorageError, StorageIOError, StoredMembership, TypeConfig,
-};
+use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// The pause before a snapshot that could not be written or read is tried again.
 const RETRY: Duration = Duration::from_millis(500);
@@ -60,6 +59,29 @@ impl StateMachine {
         self.state.last_applied.map(|log_id| log_id.index)
     }
 
+    /// Applies committed entries, and publishes the resulting image.
+    pub(super) async fn apply_entries(&mut self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
+        let mut batches = Vec::new();
+        let mut replies = Vec::new();
+        for Entry { log_id, payload } in entries {
+            replies.push(match payload {
+                EntryPayload::Blank => Applied::Nothing,
+                EntryPayload::Normal(encoded) => self.apply_batch(encoded, &mut batches).await.inspect_err(|error| {
+                    tracing::error!(entry = %log_id, %error, "the metadata log cannot be replayed; this controller stops");
+                })?,
+                EntryPayload::Membership(membership) => {
+                    self.state.membership = StoredMembership::new(Some(log_id), membership);
+                    Applied::Nothing
+                }
+            });
+            self.state.last_applied = Some(log_id);
+        }
+        if !batches.is_empty() {
+            self.feed.advance(self.state.image.clone(), batches);
+        }
+        Ok(replies)
+    }
+
     /// Replays an entry into the image, and appends its bytes to `applied`. A stale entry, which is based on an older
     /// image version, is neither replayed nor appended.
     async fn apply_batch(&mut self, entry: EncodedEntry, applied: &mut Vec<Bytes>) -> io::Result<Applied> {
@@ -80,56 +102,33 @@ impl StateMachine {
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotData = Bytes;
     type SnapshotBuilder = SnapshotBuilder;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), StorageError> {
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         Ok((self.state.last_applied, self.state.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<Applied>, StorageError>
+    /// Responds only after the new image is published, so that a proposer finds its own change.
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry> + OptionalSend,
-        I::IntoIter: OptionalSend,
+        S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let mut batches = Vec::new();
-        let mut replies = Vec::new();
-        for entry in entries {
-            let reply = match entry.payload {
-                EntryPayload::Blank => Applied::Nothing,
-                EntryPayload::Normal(encoded) => self.apply_batch(encoded, &mut batches).await
-                    .map_err(|e| {
-                        tracing::error!(entry = %entry.log_id, error = %e, "the metadata log cannot be replayed; this controller stops");
-                        StorageIOError::apply(entry.log_id, &e)
-                    })?,
-                EntryPayload::Membership(membership) => {
-                    self.state.membership = StoredMembership::new(Some(entry.log_id), membership);
-                    Applied::Nothing
-                }
-            };
-            self.state.last_applied = Some(entry.log_id);
-            replies.push(reply);
+        let (entries, responders): (Vec<_>, Vec<_>) = entries.try_collect().await?;
+        for (reply, responder) in self.apply_entries(entries).await?.into_iter().zip(responders) {
+            if let Some(responder) = responder {
+                responder.send(reply);
+            }
         }
-        if !batches.is_empty() {
-            self.feed.advance(self.state.image.clone(), batches);
-        }
-        Ok(replies)
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         SnapshotBuilder { state: self.state.clone(), snapshots: self.snapshots.clone() }
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError> {
-        Ok(Box::new(Cursor::new(Vec::new())))
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta,
-        snapshot: Box<Cursor<Vec<u8>>>,
-    ) -> Result<(), StorageError> {
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, bytes: Bytes) -> io::Result<()> {
         let snapshots = self.snapshots.clone();
-        let bytes = Arc::new(snapshot.into_inner());
         let wanted = meta.clone();
         let installed = retry(
             "install a received snapshot",
@@ -145,15 +144,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 })
             },
         );
-        self.state = installed.await.map_err(|error| {
-            self.snapshots.give_up(&error);
-            StorageIOError::write_snapshot(Some(meta.signature()), &error)
-        })?;
+        self.state = installed.await.inspect_err(|error| self.snapshots.give_up(error))?;
         self.feed.replace(self.state.image.clone());
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
         let snapshots = self.snapshots.clone();
         let current = retry(
             "read the snapshot",
@@ -163,11 +159,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 off_thread(move || {
                     let Some(bytes) = snapshots.read_current()? else { return Ok(None) };
                     let meta = snapshot_file::decode_meta(&bytes)?;
-                    Ok(Some(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) }))
+                    Ok(Some(Snapshot { meta, snapshot: bytes.into() }))
                 })
             },
         );
-        Ok(current.await.map_err(|e| StorageIOError::read_snapshot(None, &e))?)
+        current.await
     }
 }
 
@@ -178,9 +174,11 @@ pub(crate) struct SnapshotBuilder {
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
+    type SnapshotData = Bytes;
+
     /// Retries until the snapshot is written, because openraft treats any error as fatal. Waiting is safe, because the
     /// log still has all entries.
-    async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let state = self.state.clone();
         let snapshots = self.snapshots.clone();
         let built = retry(
@@ -192,20 +190,15 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
                 off_thread(move || write_snapshot(state, &snapshots))
             },
         );
-        Ok(built.await.map_err(|e| StorageIOError::write_snapshot(None, &e))?)
+        built.await
     }
 }
 
-fn write_snapshot(state: AppliedState, snapshots: &SnapshotDirectory) -> io::Result<Snapshot<TypeConfig>> {
-    let last = state.last_applied.map_or_else(|| "none".to_owned(), |log_id| log_id.to_string());
-    let meta = SnapshotMeta {
-        last_log_id: state.last_applied,
-        last_membership: state.membership,
-        snapshot_id: format!("{last}-v{}", state.image.version),
-    };
+fn write_snapshot(state: AppliedState, snapshots: &SnapshotDirectory) -> io::Result<Snapshot> {
+    let meta = SnapshotMeta { last_log_id: state.last_applied, last_membership: state.membership };
     let bytes = snapshot_file::encode(&meta, &state.image);
     snapshots.write(&meta, &bytes)?;
-    Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
+    Ok(Snapshot { meta, snapshot: bytes.into() })
 }
 
 /// Retries an operation while its error is transient. Logs only the first failure.

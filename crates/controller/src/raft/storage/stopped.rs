@@ -2,16 +2,16 @@
 //! rollback to Kafka, and for re-forming the quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Cursor};
+use std::io;
 
+use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftStateMachine};
-use openraft::{CommittedLeaderId, EntryPayload};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::BoxFuture;
 
 use super::identity::{Binding, generate_raft_id, put_member, put_reformed};
 use super::{Storage, snapshot_file};
-use crate::raft::types::{Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership};
+use crate::raft::types::{Entry, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership, log_id_at};
 
 /// The state after replaying a controller's whole log, including entries that may not be committed.
 #[derive(Debug, Clone)]
@@ -54,15 +54,17 @@ impl StoppedController {
         Box::pin(async move {
             let binding = image.cluster_id.clone().map(|cluster_id| Binding { cluster_id, promised_to: None });
             self.0.identity.rebind(|_| binding).await?;
-            let first = Some(LogId::default());
+            let first = Some(log_id_at(0, 0, 0));
             let ids = voters.keys().copied().collect::<BTreeSet<_>>();
             let meta = SnapshotMeta {
                 last_log_id: first,
-                last_membership: StoredMembership::new(first, Membership::new(vec![ids], voters)),
-                snapshot_id: format!("first-v{}", image.version),
+                last_membership: StoredMembership::new(
+                    first,
+                    Membership::new(vec![ids], voters).map_err(io::Error::other)?,
+                ),
             };
-            let bytes = Box::new(Cursor::new(snapshot_file::encode(&meta, image)));
-            self.0.state_machine.install_snapshot(&meta, bytes).await.map_err(io::Error::other)
+            let bytes = snapshot_file::encode(&meta, image).into();
+            self.0.state_machine.install_snapshot(&meta, bytes).await
         })
     }
 
@@ -74,9 +76,9 @@ impl StoppedController {
         Box::pin(async move {
             let Storage { log, state_machine, feed, acknowledgements, .. } = &mut self.0;
             let next = state_machine.applied_index().map_or(0, |index| index + 1);
-            let entries = log.try_get_log_entries(next..).await.map_err(io::Error::other)?;
-            state_machine.apply(entries).await.map_err(io::Error::other)?;
-            let (last, stored) = state_machine.applied_state().await.map_err(io::Error::other)?;
+            let entries = log.try_get_log_entries(next..).await?;
+            state_machine.apply_entries(entries).await?;
+            let (last, stored) = state_machine.applied_state().await?;
             let membership = stored.membership();
             let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id).cloned()).collect();
             let acknowledged = acknowledgements.to_pb().into_iter().filter_map(|it| it.log_id);
@@ -102,23 +104,23 @@ impl StoppedController {
         // corrupt metadata directory, which leaves the store empty.
         let binding = feed.image().cluster_id.map(|cluster_id| Binding { cluster_id, promised_to: None });
         identity.rebind(|stored| binding.filter(|_| stored.is_none())).await?;
-        let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;
+        let (in_snapshot, _) = state_machine.applied_state().await?;
         let in_log = log.last_log_id()?;
         let last = in_log.max(in_snapshot).ok_or_else(|| io::Error::other("the metadata log is empty"))?;
         if in_log < in_snapshot {
             // The controller stopped after installing a snapshot but before purging its log, so the log ends before the
             // snapshot does. Purge the log now, so that the entry appended below leaves no gap.
-            log.purge(last).await.map_err(io::Error::other)?;
+            log.purge(last).await?;
         }
-        let vote = log.read_vote().await.map_err(io::Error::other)?.unwrap_or_default();
+        let term = log.read_vote().await?.map_or(0, |vote| vote.leader_id.term).max(last.leader_id.term) + 1;
         let raft_id = generate_raft_id(own.node_id);
-        let leader = CommittedLeaderId::new(vote.leader_id.term.max(last.leader_id.term) + 1, raft_id);
         let identity = vec![
             put_member(raft_id, own.node_id, own.directory_id),
             put_reformed(now_ms.max(identity.reformed_at_ms() + 1)),
         ];
         let alone = Membership::new(vec![BTreeSet::from([raft_id])], BTreeMap::from([(raft_id, own)]));
-        let entry = Entry { log_id: LogId::new(leader, last.index + 1), payload: EntryPayload::Membership(alone) };
+        let payload = EntryPayload::Membership(alone.map_err(io::Error::other)?);
+        let entry = Entry { log_id: log_id_at(term, raft_id, last.index + 1), payload };
         log.force_commit(entry, identity).await
     }
 }

@@ -90,14 +90,14 @@ fn sync_parent(path: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use openraft::{CommittedLeaderId, EntryPayload};
+    use openraft::EntryPayload;
     use prost::Message;
 
     use super::*;
     use crate::raft::kv::seal_pieces;
     use crate::raft::storage::log_store::log_key;
     use crate::raft::types::convert::entry_to_pb;
-    use crate::raft::types::{EncodedEntry, Entry, LogId};
+    use crate::raft::types::{EncodedEntry, Entry, log_id_at};
 
     const VALUE_BYTES_BEFORE: usize = 8 << 10;
     const HEAD_BYTES: usize = 24;
@@ -105,7 +105,7 @@ mod tests {
 
     fn entry(index: u64) -> Entry {
         let data = vec![index as u8; 130_000 + 999 * (index as usize % 20)];
-        let log_id = LogId::new(CommittedLeaderId::new(1, 1), index);
+        let log_id = log_id_at(1, 1, index);
         Entry { log_id, payload: EntryPayload::Normal(EncodedEntry(data.into())) }
     }
 

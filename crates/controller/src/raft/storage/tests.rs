@@ -3,8 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
-use openraft::testing::{StoreBuilder, Suite, blank_ent};
-use openraft::{CommittedLeaderId, EntryPayload, RaftSnapshotBuilder};
+use openraft::testing::log::{StoreBuilder, Suite};
+use openraft::{EntryPayload, RaftSnapshotBuilder};
 use raftsman_metadata::{ConfigResource, MetadataEntry, MetadataRecord};
 use raftsman_rpc::metadata::Batch;
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
@@ -17,7 +17,7 @@ use super::snapshot_file::SnapshotDirectory;
 use super::state_machine::StateMachine;
 use super::{OpenError, Storage};
 use crate::raft::kv::{GroupCommit, MemoryStore, SledStore};
-use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, StorageError, TypeConfig, Vote};
+use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, TypeConfig, Vote, log_id_at};
 
 const NODE: BrokerId = BrokerId(1);
 const DIRECTORY: DirectoryId = DirectoryId(Uuid([7; 16]));
@@ -27,7 +27,11 @@ fn open(home: &TempDir) -> Storage {
 }
 
 fn log_id(term: u64, index: u64) -> LogId {
-    LogId::new(CommittedLeaderId::new(term, 1), index)
+    log_id_at(term, 1, index)
+}
+
+pub(super) fn blank(index: u64) -> Entry {
+    Entry { log_id: log_id(1, index), payload: EntryPayload::Blank }
 }
 
 fn entry(term: u64, index: u64, data: Vec<u8>) -> Entry {
@@ -45,14 +49,14 @@ fn setting(base_version: u64, value: &str) -> Vec<u8> {
 
 /// Applies a blank entry at `index`, and takes a snapshot that ends with that entry.
 async fn snapshot_at(storage: &mut Storage, index: u64) {
-    storage.state_machine.apply([blank_ent(1, 1, index)]).await.unwrap();
+    storage.state_machine.apply_entries(vec![blank(index)]).await.unwrap();
     storage.state_machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
 }
 
 struct OnDisk;
 
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
-    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError> {
+    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), openraft::StorageError<TypeConfig>> {
         let home = tempfile::tempdir().unwrap();
         let store = Arc::new(SledStore::open(&home.path().join("store")).unwrap());
         let commit = Arc::new(GroupCommit::start(store.clone()).unwrap());
@@ -66,7 +70,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
 struct InMemory;
 
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for InMemory {
-    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError> {
+    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), openraft::StorageError<TypeConfig>> {
         let home = tempfile::tempdir().unwrap();
         let store = Arc::new(MemoryStore::default());
         let commit = Arc::new(GroupCommit::start(store.clone()).unwrap());
@@ -76,14 +80,14 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for InMemory {
     }
 }
 
-#[test]
-fn openrafts_suite_passes_on_sled() {
-    Suite::test_all(OnDisk).unwrap();
+#[tokio::test]
+async fn openrafts_suite_passes_on_sled() {
+    Suite::test_all(OnDisk).await.unwrap();
 }
 
-#[test]
-fn openrafts_suite_passes_on_the_memory_store() {
-    Suite::test_all(InMemory).unwrap();
+#[tokio::test]
+async fn openrafts_suite_passes_on_the_memory_store() {
+    Suite::test_all(InMemory).await.unwrap();
 }
 
 #[tokio::test]
@@ -98,7 +102,7 @@ async fn everything_is_there_after_reopening() {
         let bound = Binding { cluster_id: "c".into(), promised_to: Some(9) };
         storage.identity.rebind(|_| Some(bound)).await.unwrap();
         storage.log.save_vote(&Vote::new_committed(3, 8)).await.unwrap();
-        let entries = [blank_ent(1, 1, 0), entry(1, 1, large.clone()), entry(3, 2, b"small".to_vec())];
+        let entries = [blank(0), entry(1, 1, large.clone()), entry(3, 2, b"small".to_vec())];
         storage.log.blocking_append(entries).await.unwrap();
         storage.log.save_committed(Some(log_id(1, 1))).await.unwrap();
     }
@@ -131,7 +135,7 @@ async fn entries_of_any_size_stay_in_sleds_file() {
             snapshot_at(&mut storage, next - 5).await;
             storage.log.purge(log_id(1, next - 5)).await.unwrap();
             next -= 2;
-            storage.log.truncate(log_id(1, next)).await.unwrap();
+            storage.log.truncate_after(Some(log_id(1, next - 1))).await.unwrap();
         }
         let spilled = std::fs::read_dir(home.path().join("store/blobs")).unwrap().count();
         assert_eq!(spilled, 0, "pages left sled's file in round {round}");
@@ -141,7 +145,7 @@ async fn entries_of_any_size_stay_in_sleds_file() {
 #[tokio::test]
 async fn what_an_interrupted_start_left_is_no_corruption() {
     let home = tempfile::tempdir().unwrap();
-    open(&home).log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
+    open(&home).log.blocking_append([blank(0), blank(1)]).await.unwrap();
     drop(open(&home));
     let store = home.path().join("store");
     // Leave two unfinished snapshots of sled's page table, one empty and one truncated.
@@ -159,7 +163,7 @@ async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     snapshot_at(&mut source, 1000).await;
     let snapshot = source.state_machine.get_current_snapshot().await.unwrap().unwrap();
     let mut storage = open(&home);
-    storage.log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
+    storage.log.blocking_append([blank(0), blank(1)]).await.unwrap();
     let (mut log, last) = (storage.log.clone(), log_id(1, 1000));
     let purging = tokio::spawn(async move { log.purge(last).await });
     // This write only gives the spawned purge task a chance to run: the test has one thread, and yields here.
@@ -179,7 +183,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
     let home = tempfile::tempdir().unwrap();
     {
         let mut storage = open(&home);
-        storage.log.blocking_append([blank_ent(1, 1, 0)]).await.unwrap();
+        storage.log.blocking_append([blank(0)]).await.unwrap();
         snapshot_at(&mut storage, 0).await;
         storage.log.purge(log_id(1, 0)).await.unwrap();
     }
@@ -196,7 +200,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
 async fn a_snapshot_that_cannot_be_written_is_tried_again() {
     let home = tempfile::tempdir().unwrap();
     let mut storage = open(&home);
-    storage.state_machine.apply([blank_ent(1, 1, 5)]).await.unwrap();
+    storage.state_machine.apply_entries(vec![blank(5)]).await.unwrap();
     let (snapshots, elsewhere) = (home.path().join("snapshots"), home.path().join("elsewhere"));
     std::fs::rename(&snapshots, &elsewhere).unwrap();
     let mut builder = storage.state_machine.get_snapshot_builder().await;
@@ -218,7 +222,7 @@ async fn one_read_for_the_network_is_bounded() {
     assert_eq!(storage.log.try_get_log_entries(0..10).await.unwrap().len(), 10);
     snapshot_at(&mut storage, 4).await;
     storage.log.purge(log_id(1, 4)).await.unwrap();
-    storage.log.truncate(log_id(1, 8)).await.unwrap();
+    storage.log.truncate_after(Some(log_id(1, 7))).await.unwrap();
     let left: Vec<u64> =
         storage.log.try_get_log_entries(..).await.unwrap().iter().map(|entry| entry.log_id.index).collect();
     assert_eq!(left, [5, 6, 7]);
@@ -231,8 +235,8 @@ async fn a_power_cut_takes_only_what_was_not_acknowledged() {
     let identity = Identity::open(store.clone(), commit.clone(), NODE, DIRECTORY, None).unwrap();
     let mut log = LogStore::new(store.clone(), commit);
     log.save_vote(&Vote::new(4, 2)).await.unwrap();
-    log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1), blank_ent(1, 1, 2)]).await.unwrap();
-    log.truncate(log_id(1, 2)).await.unwrap();
+    log.blocking_append([blank(0), blank(1), blank(2)]).await.unwrap();
+    log.truncate_after(Some(log_id(1, 1))).await.unwrap();
     log.purge(log_id(1, 0)).await.unwrap();
     log.save_committed(Some(log_id(1, 1))).await.unwrap();
 
@@ -264,7 +268,7 @@ async fn the_image_is_rebuilt_from_its_snapshot() {
     let image = {
         let mut storage = open(&home);
         let entries = [entry(1, 0, setting(0, "a")), entry(1, 1, setting(0, "stale")), entry(1, 2, setting(1, "b"))];
-        let replies = storage.state_machine.apply(entries).await.unwrap();
+        let replies = storage.state_machine.apply_entries(entries.into()).await.unwrap();
         let outcomes: Vec<_> = replies
             .iter()
             .map(|reply| match reply {
@@ -288,7 +292,7 @@ async fn a_record_of_a_newer_release_stops_the_state_machine() {
     let mut storage = open(&home);
     let mut batch = Batch::from_bytes(setting(0, "a").into()).unwrap();
     batch.records[0].record_version = 99;
-    let error = storage.state_machine.apply([entry(1, 0, batch.to_bytes().to_vec())]).await.unwrap_err();
+    let error = storage.state_machine.apply_entries(vec![entry(1, 0, batch.to_bytes().to_vec())]).await.unwrap_err();
     assert!(error.to_string().contains("layout version 99"), "{error}");
 }
 

@@ -3,14 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
-use openraft::{CommittedLeaderId, EntryPayload};
+use openraft::EntryPayload;
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::{ConvertError, id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, CollectMap, DirectoryId};
 
 use super::{
     EncodedEntry, Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership, TypeConfig, Vote,
+    log_id_at,
 };
 
 pub(in crate::raft) fn log_id_to_pb(log_id: &LogId) -> pb::LogId {
@@ -18,7 +19,7 @@ pub(in crate::raft) fn log_id_to_pb(log_id: &LogId) -> pb::LogId {
 }
 
 pub(in crate::raft) fn log_id_from_pb(log_id: &pb::LogId) -> LogId {
-    LogId::new(CommittedLeaderId::new(log_id.term, log_id.leader), log_id.index)
+    log_id_at(log_id.term, log_id.leader, log_id.index)
 }
 
 pub(in crate::raft) fn acknowledged_to_pb(by_member: &BTreeMap<RaftId, LogId>) -> Vec<pb::Acknowledgement> {
@@ -94,11 +95,10 @@ fn membership_from_pb(membership: &pb::Membership) -> Result<Membership, Convert
         .iter()
         .map(|voters| voters.raft_ids.iter().copied().collect())
         .collect::<Vec<std::collections::BTreeSet<_>>>();
-    // Reject a voter without an address. openraft would give it a default address, and could never reach it.
     if configurations.iter().flatten().any(|voter| !nodes.contains_key(voter)) {
         return Err(ConvertError::Missing("membership.nodes of a voter"));
     }
-    Ok(Membership::new(configurations, nodes))
+    Membership::new(configurations, nodes).or(Err(ConvertError::Missing("membership.configurations")))
 }
 
 pub(in crate::raft) fn entry_to_pb(entry: &Entry) -> pb::Entry {
@@ -124,7 +124,8 @@ pub(in crate::raft) fn entry_from_pb(entry: pb::Entry) -> Result<Entry, ConvertE
 
 pub(in crate::raft) fn snapshot_meta_to_pb(meta: &SnapshotMeta, metadata_version: u64) -> pb::SnapshotMeta {
     pb::SnapshotMeta {
-        id: meta.snapshot_id.clone(),
+        // Releases up to 0.3.0 use the id to tell the transfers of different snapshots apart.
+        id: meta.last_log_id.map(|last| last.to_string()).unwrap_or_default(),
         last_log_id: meta.last_log_id.as_ref().map(log_id_to_pb),
         membership_log_id: meta.last_membership.log_id().as_ref().map(log_id_to_pb),
         membership: Some(membership_to_pb(meta.last_membership.membership())),
@@ -138,7 +139,6 @@ pub(in crate::raft) fn snapshot_meta_from_pb(meta: &pb::SnapshotMeta) -> Result<
     Ok(SnapshotMeta {
         last_log_id: meta.last_log_id.as_ref().map(log_id_from_pb),
         last_membership: StoredMembership::new(membership_log_id, membership_from_pb(membership)?),
-        snapshot_id: meta.id.clone(),
     })
 }
 
@@ -167,45 +167,57 @@ pub(in crate::raft) fn append_from_pb(
     })
 }
 
-pub(in crate::raft) fn append_reply_to_pb(reply: &AppendEntriesResponse<RaftId>) -> pb::AppendEntriesReply {
+pub(in crate::raft) fn append_reply_to_pb(reply: &AppendResult<TypeConfig>) -> pb::AppendEntriesReply {
     use pb::append_entries_reply::Result as Kind;
     let result = match reply {
-        AppendEntriesResponse::Success => Kind::Success(pb::Blank {}),
-        AppendEntriesResponse::PartialSuccess(Some(upto)) => Kind::PartialSuccess(log_id_to_pb(upto)),
-        // `PartialSuccess(None)` means that the follower appended nothing. Report it as a conflict, which makes the
-        // leader send earlier entries, as it must in this case too.
-        AppendEntriesResponse::PartialSuccess(None) | AppendEntriesResponse::Conflict => Kind::Conflict(pb::Blank {}),
-        AppendEntriesResponse::HigherVote(vote) => Kind::HigherVote(vote_to_pb(vote)),
+        Ok(_) => Kind::Success(pb::Blank {}),
+        Err(AppendError::Conflict { .. }) => Kind::Conflict(pb::Blank {}),
+        Err(AppendError::HigherVote(vote)) => Kind::HigherVote(vote_to_pb(vote)),
     };
     pb::AppendEntriesReply { result: Some(result) }
 }
 
+/// Converts the reply to a request whose entries follow `previous` and end with `last`.
 pub(in crate::raft) fn append_reply_from_pb(
     reply: &pb::AppendEntriesReply,
-) -> Result<AppendEntriesResponse<RaftId>, ConvertError> {
+    previous: Option<LogId>,
+    last: Option<LogId>,
+) -> Result<AppendResult<TypeConfig>, ConvertError> {
     use pb::append_entries_reply::Result as Kind;
     Ok(match reply.result.as_ref().ok_or(ConvertError::Missing("append_entries_reply.result"))? {
-        Kind::Success(_) => AppendEntriesResponse::Success,
-        Kind::PartialSuccess(upto) => AppendEntriesResponse::PartialSuccess(Some(log_id_from_pb(upto))),
-        Kind::Conflict(_) => AppendEntriesResponse::Conflict,
-        Kind::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote_from_pb(vote)),
+        Kind::Success(_) => Ok(last),
+        Kind::PartialSuccess(upto) => Ok(Some(log_id_from_pb(upto))),
+        Kind::Conflict(_) => {
+            let log_id = previous.ok_or(ConvertError::Missing("the entry that conflicts"))?;
+            Err(AppendError::Conflict { log_id, hint: None })
+        }
+        Kind::HigherVote(vote) => Err(AppendError::HigherVote(vote_from_pb(vote))),
     })
 }
 
-pub(in crate::raft) fn vote_request_to_pb(request: &VoteRequest<RaftId>, envelope: pb::Envelope) -> pb::VoteRequest {
+pub(in crate::raft) fn vote_request_to_pb(
+    request: &VoteRequest<TypeConfig>,
+    envelope: pb::Envelope,
+) -> pb::VoteRequest {
     pb::VoteRequest {
         envelope: Some(envelope),
         vote: Some(vote_to_pb(&request.vote)),
         last_log_id: request.last_log_id.as_ref().map(log_id_to_pb),
+        transfer_from: request.leadership_transfer_from.as_ref().map(vote_to_pb),
     }
 }
 
-pub(in crate::raft) fn vote_request_from_pb(request: &pb::VoteRequest) -> Result<VoteRequest<RaftId>, ConvertError> {
-    let vote = required_vote(request.vote.as_ref())?;
-    Ok(VoteRequest::new(vote, request.last_log_id.as_ref().map(log_id_from_pb)))
+pub(in crate::raft) fn vote_request_from_pb(
+    request: &pb::VoteRequest,
+) -> Result<VoteRequest<TypeConfig>, ConvertError> {
+    Ok(VoteRequest {
+        vote: required_vote(request.vote.as_ref())?,
+        last_log_id: request.last_log_id.as_ref().map(log_id_from_pb),
+        leadership_transfer_from: request.transfer_from.as_ref().map(vote_from_pb),
+    })
 }
 
-pub(in crate::raft) fn vote_reply_to_pb(reply: &VoteResponse<RaftId>) -> pb::VoteReply {
+pub(in crate::raft) fn vote_reply_to_pb(reply: &VoteResponse<TypeConfig>) -> pb::VoteReply {
     pb::VoteReply {
         vote: Some(vote_to_pb(&reply.vote)),
         granted: reply.vote_granted,
@@ -213,7 +225,7 @@ pub(in crate::raft) fn vote_reply_to_pb(reply: &VoteResponse<RaftId>) -> pb::Vot
     }
 }
 
-pub(in crate::raft) fn vote_reply_from_pb(reply: &pb::VoteReply) -> Result<VoteResponse<RaftId>, ConvertError> {
+pub(in crate::raft) fn vote_reply_from_pb(reply: &pb::VoteReply) -> Result<VoteResponse<TypeConfig>, ConvertError> {
     Ok(VoteResponse {
         vote: required_vote(reply.vote.as_ref())?,
         vote_granted: reply.granted,

@@ -1,16 +1,19 @@
-//! The type configuration for openraft. `convert` has the protobuf conversions, and `pace` has openraft's clock.
+//! The type configuration for openraft. `convert` has the protobuf conversions, `pace` has openraft's clock, and
+//! `runtime` connects that clock to tokio.
 
 pub(super) mod convert;
 pub(super) mod pace;
+mod runtime;
 
 use std::fmt;
-use std::io::Cursor;
 
 use bytes::Bytes;
+use openraft::impls::leader_id_adv::LeaderId;
+use openraft::type_config::alias;
 use raftsman_metadata::EntryOutcome;
 use raftsman_types::{BrokerId, DirectoryId};
 
-use pace::PacedRuntime;
+use runtime::PacedRuntime;
 
 /// A member's id in Raft. Unlike a `node.id`, a Raft id is never reused: a node that loses its disk gets a new Raft id.
 /// See `storage::identity`.
@@ -67,24 +70,26 @@ pub(crate) fn vote_after(term: u64) -> Vote {
     Vote::new(term.saturating_add(1), 0)
 }
 
+/// Returns the id of the entry at `index` that `leader` wrote in `term`.
+pub(crate) fn log_id_at(term: u64, leader: RaftId, index: u64) -> LogId {
+    LogId::new(LeaderId { term, node_id: leader }, index)
+}
+
 openraft::declare_raft_types!(
     pub(crate) TypeConfig:
         D = EncodedEntry,
         R = Applied,
         NodeId = RaftId,
         Node = QuorumNode,
-        Entry = openraft::Entry<TypeConfig>,
-        SnapshotData = Cursor<Vec<u8>>,
         AsyncRuntime = PacedRuntime,
 );
 
-pub(crate) type Raft = openraft::Raft<TypeConfig>;
-pub(crate) type LogId = openraft::LogId<RaftId>;
-pub(crate) type Vote = openraft::Vote<RaftId>;
-pub(crate) type Entry = openraft::Entry<TypeConfig>;
+pub(crate) type LogId = alias::LogIdOf<TypeConfig>;
+pub(crate) type Vote = openraft::Vote<LeaderId<u64, RaftId>>;
+pub(crate) type Entry = alias::DefaultEntryOf<TypeConfig>;
 pub(crate) type Membership = openraft::Membership<RaftId, QuorumNode>;
-pub(crate) type StoredMembership = openraft::StoredMembership<RaftId, QuorumNode>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftId, QuorumNode>;
-pub(crate) type StorageError = openraft::StorageError<RaftId>;
-pub(crate) type StorageIOError = openraft::StorageIOError<RaftId>;
-pub(crate) type Metrics = openraft::RaftMetrics<RaftId, QuorumNode>;
+pub(crate) type StoredMembership = alias::StoredMembershipOf<TypeConfig>;
+pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
+/// A snapshot with the contents of its file.
+pub(crate) type Snapshot = alias::SnapshotOf<TypeConfig, Bytes>;
+pub(crate) type Metrics = openraft::RaftMetrics<TypeConfig>;

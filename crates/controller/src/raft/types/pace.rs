@@ -1,10 +1,9 @@
 //! The clock that openraft uses.
 //!
-//! openraft's timeouts are fixed at startup, and its heartbeat interval is also the deadline of each append.
-//! Controllers whose round-trip time exceeds that interval could therefore never commit anything. To avoid that,
-//! openraft's clock is slowed down by a factor, called the pace, that grows with the round-trip time. At pace 3, 100 ms
-//! on openraft's clock take 300 ms. Controllers that are close to each other have pace 1, which is real time. The pace
-//! also grows if the majority depends on a voter with a slow disk.
+//! openraft's timeouts are fixed at startup, and a leader accepts proposals only while a majority has acknowledged a
+//! request that is younger than its lease. Controllers whose round-trip time exceeds the lease could therefore never
+//! commit anything. To avoid that, openraft's clock is slowed down by a factor, called the pace. At pace 3, 100 ms on
+//! openraft's clock take 300 ms. `quorum::distance` sets the pace.
 //!
 //! The pace is thread-local, which works because Raft runs on a thread of its own.
 
@@ -13,7 +12,6 @@ use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use tokio::time::Instant;
 
 /// The instant from which the clock is measured. A [`PacedInstant`] stores the time since `ORIGIN`, plus the constant
@@ -84,6 +82,14 @@ impl openraft::Instant for PacedInstant {
     fn now() -> PacedInstant {
         PacedInstant(BEFORE_ORIGIN + CLOCK.get().at(ORIGIN.elapsed()))
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<PacedInstant> {
+        self.0.checked_add(duration).map(PacedInstant)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<PacedInstant> {
+        self.0.checked_sub(duration).map(PacedInstant)
+    }
 }
 
 impl Add<Duration> for PacedInstant {
@@ -119,59 +125,6 @@ impl Sub for PacedInstant {
 
     fn sub(self, earlier: PacedInstant) -> Duration {
         self.0.saturating_sub(earlier.0)
-    }
-}
-
-/// The tokio runtime with this module's clock.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct PacedRuntime;
-
-impl AsyncRuntime for PacedRuntime {
-    type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::JoinHandle<T>;
-    type Sleep = tokio::time::Sleep;
-    type Instant = PacedInstant;
-    type TimeoutError = tokio::time::error::Elapsed;
-    type Timeout<R, F: Future<Output = R> + OptionalSend> = tokio::time::Timeout<F>;
-    type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
-    type OneshotSender<T: OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotSender<T>;
-    type OneshotReceiverError = <TokioRuntime as AsyncRuntime>::OneshotReceiverError;
-    type OneshotReceiver<T: OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotReceiver<T>;
-
-    fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
-    where
-        T: Future + OptionalSend + 'static,
-        T::Output: OptionalSend + 'static,
-    {
-        TokioRuntime::spawn(future)
-    }
-
-    fn sleep(duration: Duration) -> Self::Sleep {
-        tokio::time::sleep(real(duration))
-    }
-
-    fn sleep_until(deadline: PacedInstant) -> Self::Sleep {
-        Self::sleep(deadline - <PacedInstant as openraft::Instant>::now())
-    }
-
-    fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        tokio::time::timeout(real(duration), future)
-    }
-
-    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: PacedInstant, future: F) -> Self::Timeout<R, F> {
-        Self::timeout(deadline - <PacedInstant as openraft::Instant>::now(), future)
-    }
-
-    fn is_panic(join_error: &Self::JoinError) -> bool {
-        TokioRuntime::is_panic(join_error)
-    }
-
-    fn thread_rng() -> Self::ThreadLocalRng {
-        TokioRuntime::thread_rng()
-    }
-
-    fn oneshot<T: OptionalSend>() -> (Self::OneshotSender<T>, Self::OneshotReceiver<T>) {
-        TokioRuntime::oneshot()
     }
 }
 

@@ -15,7 +15,7 @@ use crate::quorum::brokers::{create_topic, create_topic_of, register, session, w
 use crate::quorum::cluster::{LIMIT, Quorum};
 
 #[derive(Clone, Copy)]
-struct Link {
+pub struct Link {
     one_way: Duration,
     per_byte: Duration,
     /// If set, the link stalls once, after the first request that contains `CLUSTER_ID`. The cell holds the time at
@@ -25,20 +25,21 @@ struct Link {
 
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const STALL: Duration = Duration::from_secs(3);
-const DIRECT: Link = Link { one_way: Duration::ZERO, per_byte: Duration::ZERO, stall: None };
+pub const DIRECT: Link = Link { one_way: Duration::ZERO, per_byte: Duration::ZERO, stall: None };
 const LONG: Link = Link { one_way: Duration::from_millis(120), ..DIRECT };
 /// A link with a bandwidth of 500 KB/s.
 const SLOW: Link = Link { per_byte: Duration::from_micros(2), ..DIRECT };
 
 /// A TCP proxy in front of a node, which delays all bytes. Dropping the proxy makes its address refuse connections.
-struct FarAway {
-    address: SocketAddr,
+pub struct FarAway {
+    pub address: SocketAddr,
     accepting: JoinHandle<()>,
 }
 
 impl FarAway {
-    async fn to(node: SocketAddr, link: Link) -> FarAway {
-        let listener = TcpListener::bind((node.ip(), 0)).await.unwrap();
+    /// Listens on `port` of the node's address.
+    pub async fn to(node: SocketAddr, port: u16, link: Link) -> FarAway {
+        let listener = TcpListener::bind((node.ip(), port)).await.unwrap();
         let address = listener.local_addr().unwrap();
         let accepting = tokio::spawn(async move {
             let mut connections = tokio::task::JoinSet::new();
@@ -96,7 +97,7 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
 async fn far_apart(quorum: &mut Quorum, links: [Link; 3]) -> Vec<Option<FarAway>> {
     let mut ways = Vec::new();
     for (node, link) in quorum.nodes.iter().zip(links) {
-        ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap(), link).await));
+        ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap(), 0, link).await));
     }
     let voters: Vec<Voter> = quorum
         .nodes

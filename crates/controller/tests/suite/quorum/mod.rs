@@ -3,6 +3,7 @@
 
 mod brokers;
 mod cluster;
+mod cuts;
 mod distance;
 mod failover;
 mod formation;

@@ -1,0 +1,251 @@
+//! Decides when the leadership moves before Raft's election timeout, and to whom. This stepped machine does no I/O.
+//!
+//! - *Failover*: once a majority has found the leader dead, each survivor acts as if the leader had transferred its
+//!   leadership to the survivor with the best log. That ends the leader's lease early, so nothing may rely on the lease.
+//! - *Handover*: a leader that cannot serve well transfers its leadership to a fitter voter.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_rpc::raft::Fitness;
+
+use crate::raft::membership::voter_sets::is_majority;
+use crate::raft::types::{LogId, RaftId, StoredMembership, Vote};
+
+/// The first and the longest pause between the polls of a failover. The pause is also the poll's timeout.
+const POLL_BACKOFF: (Duration, Duration) = (Duration::from_millis(40), Duration::from_millis(300));
+/// How long a voter's report of a dead leader counts, and how long a failover lasts after this voter's last report.
+const REPORT_LIFETIME: Duration = Duration::from_secs(1);
+/// How many flushes an election may have to wait for, including those that are already queued.
+const FLUSHES_PER_ELECTION: u32 = 4;
+const HANDOVER_POLL_TIMEOUT: Duration = Duration::from_millis(200);
+/// The pause before a leader looks for a successor again.
+const HANDOVER_RETRY: Duration = Duration::from_millis(500);
+/// The pause after a transfer. A failed transfer leaves the quorum briefly without a leader.
+const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
+/// How many entries a successor may lack, because proposals wait while it catches up.
+const MAX_SUCCESSOR_LAG: u64 = 16;
+/// How long a controller that the brokers did not reach counts as impaired.
+const UNREACHABLE_FOR: Duration = Duration::from_secs(30);
+/// A controller is short of CPU after this many pauses of a lease or more within `RECENT_LEASES`.
+const PAUSES_FOR_HANDOVER: usize = 3;
+const RECENT_LEASES: u32 = 25;
+
+/// This controller's state at the time of a step.
+#[derive(Debug, Clone)]
+pub(super) struct View {
+    pub id: RaftId,
+    pub leader: Option<Vote>,
+    pub membership: Arc<StoredMembership>,
+    pub lease: Duration,
+    pub may_campaign: bool,
+    pub is_demoted: bool,
+    pub is_stalled: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Position {
+    pub id: RaftId,
+    pub last_log_id: Option<LogId>,
+    pub flush_time: Duration,
+    pub fitness: Fitness,
+}
+
+#[derive(Debug)]
+pub(super) enum Event {
+    /// Time has passed. A gap of more than a lease between two steps counts as a pause of the process.
+    Tick,
+    /// A member, possibly this one, has lost its connection to `leader` and cannot open another.
+    LeaderLost { by: RaftId, leader: RaftId },
+    /// The brokers do not reach this controller.
+    Unreachable,
+    /// The result of `Effect::Poll`, including this controller's own position.
+    Positions(Vec<Position>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// Asks the voters for their positions, and tells them which leader is dead. Cancels the previous poll.
+    Poll {
+        dead: Option<RaftId>,
+        timeout: Duration,
+    },
+    /// Tells the local Raft node that the dead leader has transferred its leadership.
+    Succeed {
+        dead: Vote,
+        successor: RaftId,
+    },
+    /// Starts another election, without a pre-vote.
+    Elect,
+    Transfer {
+        successor: RaftId,
+        reason: &'static str,
+    },
+}
+
+#[derive(Debug)]
+struct Failover {
+    dead: Vote,
+    backoff: Duration,
+    /// The latest poll's result, until it has been used.
+    positions: Vec<Position>,
+    has_successor: bool,
+}
+
+/// All times are measured from the start of the machine.
+#[derive(Debug, Default)]
+pub(super) struct Succession {
+    last_step: Duration,
+    pauses: Vec<Duration>,
+    /// The most recent leader, which is kept during an election.
+    leader: Option<Vote>,
+    /// When each member last reported that leader as dead.
+    reports: BTreeMap<RaftId, Duration>,
+    failover: Option<Failover>,
+    is_polling: bool,
+    next_poll: Duration,
+    transferred_at: Option<Duration>,
+    unreachable_at: Option<Duration>,
+}
+
+impl Succession {
+    pub fn step(&mut self, now: Duration, view: &View, event: Event) -> Option<Effect> {
+        self.advance(now, view);
+        match event {
+            Event::Tick => {}
+            Event::LeaderLost { by, leader } => self.on_leader_lost(now, view, by, leader),
+            Event::Unreachable => (self.unreachable_at, self.transferred_at) = (Some(now), None),
+            Event::Positions(_) if !self.is_polling => {}
+            Event::Positions(positions) => {
+                self.is_polling = false;
+                let Some(failover) = &mut self.failover else { return self.hand_over(now, view, &positions) };
+                self.next_poll = now + failover.backoff;
+                failover.backoff = (2 * failover.backoff).min(POLL_BACKOFF.1);
+                failover.positions = positions;
+            }
+        }
+        self.fail_over(now, view).or_else(|| self.poll(now, view))
+    }
+
+    /// When the next `Event::Tick` is due, apart from the periodic ones.
+    pub fn deadline(&self) -> Option<Duration> {
+        Some(self.next_poll).filter(|at| *at > self.last_step)
+    }
+
+    pub fn fitness(&self, view: &View) -> Fitness {
+        if view.is_stalled || !view.may_campaign {
+            Fitness::Unable
+        } else if view.is_demoted || self.unreachable_at.is_some() || self.pauses.len() >= PAUSES_FOR_HANDOVER {
+            Fitness::Impaired
+        } else if self.pauses.is_empty() {
+            Fitness::Healthy
+        } else {
+            Fitness::Paused
+        }
+    }
+
+    fn advance(&mut self, now: Duration, view: &View) {
+        if now > std::mem::replace(&mut self.last_step, now) + view.lease {
+            self.pauses.push(now);
+        }
+        self.pauses.retain(|at| now < *at + RECENT_LEASES * view.lease);
+        self.reports.retain(|_, at| now < *at + REPORT_LIFETIME.max(2 * view.lease));
+        self.transferred_at.take_if(|at| now >= *at + HANDOVER_INTERVAL);
+        self.unreachable_at.take_if(|at| now >= *at + UNREACHABLE_FOR);
+        if view.leader.is_some() && view.leader != self.leader {
+            (self.leader, self.is_polling, self.next_poll) = (view.leader, false, now);
+            self.reports.clear();
+        }
+        if !self.reports.contains_key(&view.id) {
+            self.failover = None;
+        }
+    }
+
+    fn on_leader_lost(&mut self, now: Duration, view: &View, by: RaftId, leader: RaftId) {
+        let Some(dead) = self.leader.filter(|vote| vote.leader_id.node_id == leader) else { return };
+        if view.membership.voter_ids().all(|id| id != by) {
+            return;
+        }
+        self.reports.insert(by, now);
+        if by == view.id && self.failover.is_none() {
+            self.failover =
+                Some(Failover { dead, backoff: POLL_BACKOFF.0, positions: Vec::new(), has_successor: false });
+            (self.is_polling, self.next_poll) = (false, now);
+        }
+    }
+
+    fn poll(&mut self, now: Duration, view: &View) -> Option<Effect> {
+        if self.is_polling || now < self.next_poll {
+            return None;
+        }
+        let poll = match &self.failover {
+            Some(failover) => Effect::Poll { dead: Some(failover.dead.leader_id.node_id), timeout: failover.backoff },
+            None => self
+                .handover_reason(now, view)
+                .and(Some(Effect::Poll { dead: None, timeout: HANDOVER_POLL_TIMEOUT }))?,
+        };
+        self.is_polling = true;
+        Some(poll)
+    }
+
+    fn fail_over(&mut self, now: Duration, view: &View) -> Option<Effect> {
+        let failover = self.failover.as_mut()?;
+        let has_lost = |id| self.reports.contains_key(&id) && failover.positions.iter().any(|it| it.id == id);
+        if !is_majority(view.membership.membership(), has_lost) {
+            return None;
+        }
+        // Voters of earlier releases ignore fitness, and all survivors must choose the same successor.
+        let is_mixed = failover.positions.iter().any(|it| it.fitness == Fitness::Unknown);
+        let rank = |it: &&Position| (it.last_log_id, is_mixed || it.fitness > Fitness::Impaired, Reverse(it.id));
+        // At first, a voter that has not reported the leader as dead is expected to do so soon.
+        let is_early = failover.backoff < POLL_BACKOFF.1;
+        let candidates = failover.positions.iter().filter(|it| it.fitness != Fitness::Unable);
+        let successor = candidates.filter(|it| is_early || has_lost(it.id)).max_by_key(rank)?.id;
+        if !has_lost(successor) {
+            return None;
+        }
+        // A new election cancels the previous one, so repeat it only when that has failed. Voters of earlier releases
+        // often reject the first one, because they are candidates themselves.
+        let flush_time = failover.positions.drain(..).map(|it| it.flush_time).max().unwrap_or_default();
+        let pause = if is_mixed { failover.backoff / 4 } else { view.lease.min(REPORT_LIFETIME / 2) };
+        (self.is_polling, self.next_poll) = (false, now + pause + FLUSHES_PER_ELECTION * flush_time);
+        let is_first = !std::mem::replace(&mut failover.has_successor, true);
+        match view.leader {
+            Some(dead) if is_first || successor == view.id => Some(Effect::Succeed { dead, successor }),
+            _ => (successor == view.id && (is_mixed || !is_first)).then_some(Effect::Elect),
+        }
+    }
+
+    /// Returns why this controller should stop leading, and the fitness that a successor needs.
+    fn handover_reason(&self, now: Duration, view: &View) -> Option<(&'static str, Fitness)> {
+        if view.leader?.leader_id.node_id != view.id || self.transferred_at.is_some() {
+            None
+        } else if view.is_stalled {
+            Some(("waiting for its disk", Fitness::Impaired))
+        } else if self.unreachable_at.is_some_and(|at| now < at + REPORT_LIFETIME.max(2 * view.lease)) {
+            Some(("not reached by most brokers", Fitness::Impaired))
+        } else if view.is_demoted {
+            Some(("demoted", Fitness::Paused))
+        } else {
+            (self.pauses.len() >= PAUSES_FOR_HANDOVER).then_some(("short of CPU", Fitness::Healthy))
+        }
+    }
+
+    fn hand_over(&mut self, now: Duration, view: &View, positions: &[Position]) -> Option<Effect> {
+        self.next_poll = now + HANDOVER_RETRY;
+        let (reason, required) = self.handover_reason(now, view)?;
+        let can_vote = |id| positions.iter().any(|it| it.id == id && it.fitness > Fitness::Unable);
+        if !is_majority(view.membership.membership(), can_vote) {
+            return None;
+        }
+        let index = |it: &Position| it.last_log_id.map_or(0, |log_id| log_id.index);
+        let oldest = positions.iter().map(index).max()?.saturating_sub(MAX_SUCCESSOR_LAG);
+        let candidates =
+            positions.iter().filter(|it| it.id != view.id && it.fitness >= required && index(it) >= oldest);
+        let successor = candidates.max_by_key(|it| (it.fitness, it.last_log_id, Reverse(it.flush_time)))?.id;
+        self.transferred_at = Some(now);
+        Some(Effect::Transfer { successor, reason })
+    }
+}

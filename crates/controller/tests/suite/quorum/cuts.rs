@@ -1,0 +1,85 @@
+//! Tests with broken links between controllers. Each controller reaches each other one through a separate proxy.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_types::BrokerId;
+
+use crate::quorum::brokers::register;
+use crate::quorum::cluster::Quorum;
+use crate::quorum::distance::{DIRECT, FarAway};
+
+struct Mesh {
+    quorum: Quorum,
+    /// The port and the running proxy for the connections from one controller to another.
+    links: BTreeMap<(usize, usize), (u16, Option<FarAway>)>,
+}
+
+impl Mesh {
+    async fn start(count: usize) -> Mesh {
+        let links = (0..count * count).map(|pair| ((pair / count, pair % count), (0, None))).collect();
+        let mut mesh = Mesh { quorum: Quorum::of(count as i32), links };
+        (mesh.quorum.timings.election_timeout_min_ms, mesh.quorum.timings.election_timeout_max_ms) = (700, 1_000);
+        mesh.connect(|_, _| true).await;
+        for from in 0..count {
+            let nodes = mesh.quorum.nodes.iter().enumerate();
+            let voters =
+                nodes.map(|(to, it)| Voter { node_id: it.id, host: it.host.clone(), port: mesh.links[&(from, to)].0 });
+            let config = ControllerConfig { voters: voters.collect(), ..mesh.quorum.config(from) };
+            mesh.quorum.nodes[from].try_start(config).unwrap();
+        }
+        mesh
+    }
+
+    async fn connect(&mut self, is_up: impl Fn(usize, usize) -> bool) {
+        for ((from, to), (port, proxy)) in &mut self.links {
+            let node = &self.quorum.nodes[*to];
+            if !is_up(*from, *to) {
+                *proxy = None;
+            } else if proxy.is_none() {
+                let address = SocketAddr::new(node.host.parse().unwrap(), node.port);
+                *port = proxy.insert(FarAway::to(address, *port, DIRECT).await).address.port();
+            }
+        }
+    }
+
+    /// Also closes the address that each controller advertises, because the others would fall back to it.
+    async fn cut(&mut self, is_cut: impl Fn(usize, usize) -> bool) {
+        self.connect(|a, b| a != b && !is_cut(a, b) && !is_cut(b, a)).await;
+    }
+
+    async fn term(&self, index: usize) -> u64 {
+        self.quorum.nodes[index].handle.as_ref().unwrap().metrics().measure().await.unwrap().raft.unwrap().term
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_that_loses_its_links_starts_no_election() {
+    let mut mesh = Mesh::start(3).await;
+    let active = mesh.quorum.until_whole().await;
+    let (standby, term) = ((active + 1) % 3, mesh.term(active).await);
+    for is_isolated in [false, true] {
+        mesh.cut(|a, b| a == standby && (is_isolated || b == active)).await;
+        mesh.quorum.nodes[standby].until("without a leader", |h| h.active_controller.is_none()).await;
+        // The standby's election timeout has expired. Give it time to act.
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        mesh.connect(|_, _| true).await;
+        assert_eq!((mesh.quorum.until_whole().await, mesh.term(standby).await), (active, term));
+    }
+}
+
+/// The leader reaches one follower, whose vote the others need. Its heartbeats would renew that follower's lease.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_without_a_majority_lets_the_connected_majority_elect() {
+    let mut mesh = Mesh::start(5).await;
+    let old = mesh.quorum.until_whole().await;
+    let (bridge, dead) = ((old + 1) % 5, (old + 2) % 5);
+    mesh.cut(|a, b| a == dead || (a == old && b != bridge)).await;
+    let nodes = &mesh.quorum.nodes;
+    nodes[old].until("inactive", |h| !h.is_active).await;
+    let is_new = |id: BrokerId| id != nodes[old].id;
+    nodes[bridge].until("led by another", |h| h.active_controller.is_some_and(is_new)).await;
+    register(&mut nodes[mesh.quorum.active().await].client().await, 1).await;
+}
