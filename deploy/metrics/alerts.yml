@@ -39,11 +39,17 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
       - alert: RaftsmanBrokerDemoted
-        expr: max by (broker, resource) (raftsman_broker_demotion_delay_seconds) > 0
+        expr: max by (broker, cause) (raftsman_broker_demoted{cause!="maintenance"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.broker }} is demoted because its {{ $labels.resource }} causes delays of {{ $value }} s: other brokers lead its partitions, and it has left the ISRs that can spare it"
+          summary: "Broker {{ $labels.broker }} is demoted ({{ $labels.cause }}): other brokers lead its partitions, and it has left the ISRs that can spare it"
+      - alert: RaftsmanBrokerLinkBroken
+        expr: max(raftsman_broken_broker_links) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Running brokers cannot reach each other: raftsman health names the links"
       - alert: RaftsmanDirectoryFailed
         expr: raftsman_log_directory_offline == 1
         labels: {severity: critical}

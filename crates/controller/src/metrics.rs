@@ -1,7 +1,7 @@
 use std::sync::Weak;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage, Slowness};
+use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
@@ -33,7 +33,8 @@ pub struct ClusterMeasures {
     pub active_brokers: usize,
     pub fenced_brokers: usize,
     /// Each registered broker, with the reason for its demotion, or `None` if it is not demoted.
-    pub demotions: Vec<(BrokerId, Option<Slowness>)>,
+    pub demotions: Vec<(BrokerId, Option<DemotionCause>)>,
+    pub broken_links: usize,
     pub topics: usize,
     pub partitions: usize,
     /// Partitions without a leader.
@@ -78,7 +79,8 @@ impl ClusterMeasures {
         let mut measures = ClusterMeasures {
             active_brokers: image.brokers.len() - fenced,
             fenced_brokers: fenced,
-            demotions: image.brokers.keys().map(|id| (*id, image.demotions.get(id).map(|it| it.slowness))).collect(),
+            demotions: image.brokers.keys().map(|id| (*id, image.demotions.get(id).map(|it| it.cause))).collect(),
+            broken_links: image.broken_links().count(),
             topics: image.topics.len(),
             ..ClusterMeasures::default()
         };

@@ -65,7 +65,13 @@ pub(crate) async fn serving(State(node): State<NodeHandles>) -> (StatusCode, Str
 
 pub(crate) async fn ready(State(node): State<NodeHandles>) -> (StatusCode, String) {
     let catching_up = node.measured.broker.as_ref().map_or(Some(0), |broker| broker.replicas.catching_up());
-    readiness(&node, catching_up, node.measured.controller.as_ref().and_then(|it| it.why_not_voting()))
+    let response = readiness(&node, catching_up, node.measured.controller.as_ref().and_then(|it| it.why_not_voting()));
+    match node.measured.broker.as_ref().and_then(|broker| broker.replicas.awaited_peer()) {
+        Some(peer) if response.0 == StatusCode::OK => {
+            (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: broker {peer} has not reached this broker yet\n"))
+        }
+        _ => response,
+    }
 }
 
 /// `catching_up` is the number of replicas to wait for; `None` if that is not known yet.

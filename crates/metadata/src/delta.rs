@@ -54,6 +54,10 @@ impl MetadataDelta {
         }
         delta.brokers = before.brokers.diff(&after.brokers).map(|change| *key_of(change)).collect();
         delta.brokers.extend(before.demotions.diff(&after.demotions).map(|change| *key_of(change)));
+        if before.recorded_broken_links != after.recorded_broken_links {
+            // Broken links decide whether an ISR can spare a demoted broker.
+            delta.brokers.extend(after.demotions.keys());
+        }
         delta.brokers.sort_unstable();
         delta.brokers.dedup();
         delta.configs = before.configs.diff(&after.configs).map(|change| key_of(change).clone()).collect();

@@ -47,7 +47,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 4),
+    (RAFTSMAN_METADATA_VERSION, 0, 5),
 ];
 
 /// The feature levels of a new cluster.
@@ -59,7 +59,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 4),
+    (RAFTSMAN_METADATA_VERSION, 5),
 ];
 
 /// Returns [`SUPPORTED`] in the form that a node's registration uses.
@@ -125,6 +125,16 @@ pub fn has_generations(image: &MetadataImage) -> bool {
 /// Whether the finalized feature level allows demoted brokers in the metadata.
 pub fn has_demotions(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
+}
+
+/// Whether the finalized feature level allows broken links, and demotions for other causes than slowness.
+pub fn has_demotion_causes(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 5
+}
+
+/// Whether a broker's release keeps a connection to every other broker, at any finalized feature level.
+pub fn watches_peers(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
 }
 
 /// Whether a broker's release can tell the controller the state of its logs for partitions that have no leader, for use

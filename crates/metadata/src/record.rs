@@ -6,8 +6,9 @@ use raftsman_types::{
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, DelegationToken, DeletedMirror, Demotion, Durability, Generations,
-    KafkaOrigin, Link, Mirror, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
+    Acl, BrokenLink, BrokerRegistration, ConfigResource, DelegationToken, DeletedMirror, Demotion, Durability,
+    Generations, KafkaOrigin, Link, Mirror, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog,
+    TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of `proto/metadata.proto`. New
@@ -86,6 +87,8 @@ pub enum MetadataRecord {
         broker: BrokerId,
         demotion: Option<Demotion>,
     },
+    /// Replaces the set of broken links between brokers.
+    SetBrokenLinks(Vec<BrokenLink>),
     /// A topic was created. `CreatePartition` records add its partitions.
     CreateTopic {
         name: Arc<str>,

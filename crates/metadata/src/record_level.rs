@@ -10,6 +10,7 @@
 //! | 4 | for cluster links: exclusions, promotion IDs, start positions, rewinds, `Link::moved_offsets` |
 //! | 4 | for cluster links: `Link::grown_topics`, `Mirror::may_have_diverged`, `SetDeletedMirror` |
 //! | 4 | the time of an `Activate` record |
+//! | 5 | demotions for other causes than slowness; broken links |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field
@@ -18,9 +19,10 @@
 use raftsman_types::{ScramCredential, ScramMechanism};
 
 use crate::{
-    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Demotion, Durability,
-    KafkaOrigin, Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd, PartitionChange, PartitionImage,
-    QuotaEntity, QuotaKind, RecoveryState, RemoteLog, RemoteLogUse, SlowResource, Slowness,
+    Acl, BrokenLink, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Demotion,
+    DemotionCause, Durability, KafkaOrigin, Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd,
+    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, RemoteLogUse, SlowResource,
+    Slowness,
 };
 
 impl MetadataRecord {
@@ -87,13 +89,21 @@ impl MetadataRecord {
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
             Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } => 4,
             Self::SetGenerations { broker: _, generations: _ } => 4,
-            Self::SetDemotion { broker: _, demotion: None | Some(Demotion {
-                slowness: Slowness { resource: SlowResource::Disk | SlowResource::Cpu, delay_ms: _, peer_delay_ms: _ },
-                quiet_period_ms: _, stays_in_sync: _,
-            }) } => 4,
+            Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
+            Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
+    }
+}
+
+#[rustfmt::skip]
+fn demotion_level(Demotion { cause, quiet_period_ms: _, stays_in_sync: _ }: Demotion) -> i16 {
+    match cause {
+        DemotionCause::Slow(Slowness {
+            resource: SlowResource::Disk | SlowResource::Cpu, delay_ms: _, peer_delay_ms: _,
+        }) => 4,
+        DemotionCause::Unreachable | DemotionCause::DiskFull | DemotionCause::Flapping | DemotionCause::Maintenance => 5,
     }
 }
 

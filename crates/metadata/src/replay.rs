@@ -12,8 +12,9 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime}
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
-    Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, EntryOutcome, MetadataEntry, MetadataImage,
-    MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
+    Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, DemotionCause, EntryOutcome, MetadataEntry,
+    MetadataImage, MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings,
+    TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -70,13 +71,14 @@ impl MetadataImage {
             MetadataRecord::RegisterController { controller, features } => {
                 self.controllers.insert(*controller, features.clone());
             }
-            MetadataRecord::UnregisterController { controller } => set(&mut self.controllers, *controller, None),
+            MetadataRecord::UnregisterController { controller } => self.unregister_controller(*controller),
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => self.unregister(*broker, *broker_epoch),
             MetadataRecord::SetGenerations { broker, generations } => {
                 set(&mut self.generations, *broker, self.brokers.contains_key(broker).then(|| generations.clone()));
             }
             MetadataRecord::SetDemotion { broker, demotion } => self.set_demotion(*broker, *demotion),
+            MetadataRecord::SetBrokenLinks(links) => self.recorded_broken_links = links.iter().copied().collect(),
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.set_broker_state(*broker, *broker_epoch, BrokerState::Fenced);
             }
@@ -167,7 +169,7 @@ impl MetadataImage {
         if let Some(before) = self.broker_epoch(registration.id) {
             let now = registration.broker_epoch;
             ensure!(now >= before, "epoch of broker {} must never fall: {before} to {now}", registration.id);
-            if now > before {
+            if now > before && !self.is_in_maintenance(registration.id) {
                 self.demotions.remove(&registration.id);
             }
         }
@@ -184,8 +186,17 @@ impl MetadataImage {
         }
     }
 
+    fn unregister_controller(&mut self, controller: BrokerId) {
+        self.controllers.remove(&controller);
+        if !self.brokers.contains_key(&controller) {
+            self.demotions.remove(&controller);
+        }
+    }
+
     fn set_demotion(&mut self, broker: BrokerId, demotion: Option<Demotion>) {
-        set(&mut self.demotions, broker, demotion.filter(|_| self.brokers.contains_key(&broker)));
+        let demotion =
+            demotion.filter(|it| it.cause == DemotionCause::Maintenance || self.brokers.contains_key(&broker));
+        set(&mut self.demotions, broker, demotion);
     }
 
     fn set_broker_state(&mut self, broker: BrokerId, broker_epoch: BrokerEpoch, state: BrokerState) {

@@ -89,7 +89,9 @@ impl MetadataImage {
         let registrations = self.brokers.values().map(|broker| MetadataRecord::RegisterBroker(broker.clone()));
         let demotions = self.demotions.iter();
         let demotions = demotions.map(|(id, it)| MetadataRecord::SetDemotion { broker: *id, demotion: Some(*it) });
-        registrations.chain(demotions).chain(self.generations.iter().map(|(broker, generations)| {
+        let links = Vec::from_iter(self.recorded_broken_links.iter().copied());
+        let links = (!links.is_empty()).then_some(MetadataRecord::SetBrokenLinks(links));
+        registrations.chain(demotions).chain(links).chain(self.generations.iter().map(|(broker, generations)| {
             MetadataRecord::SetGenerations { broker: *broker, generations: generations.clone() }
         }))
     }

@@ -29,6 +29,7 @@
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
 mod allowances;
+mod catch_up_pause;
 pub mod catch_up_quota;
 mod catch_up_window;
 pub mod contact;
@@ -38,9 +39,11 @@ pub mod follower;
 pub mod high_watermark;
 pub mod isr;
 pub mod leader;
+mod peer_link;
 mod position;
 
 pub use allowances::Allowances;
+pub use catch_up_pause::CatchUpPause;
 pub use catch_up_quota::CatchUpQuota;
 pub use catch_up_window::CatchUpWindow;
 pub use contact::ControllerContact;
@@ -50,4 +53,5 @@ pub use leader::{
     FollowerConfirmation, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
     LeadershipView, NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
 };
+pub use peer_link::{PeerLink, Reachability};
 pub use position::{Durability, LogPosition};

@@ -227,6 +227,7 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
         "tick" => Some(LeaderEvent::Tick),
         "view" => Some(LeaderEvent::ViewChanged(line.view())),
         "unsubscribe" => Some(LeaderEvent::Unsubscribed { key: line.key() }),
+        "broken" => Some(LeaderEvent::StreamBroken { key: line.key(), probed: None }),
         "disk-full" => Some(LeaderEvent::FollowerDiskFull { key: line.key() }),
         "ack" => Some(LeaderEvent::Acked {
             key: line.key(),

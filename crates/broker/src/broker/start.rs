@@ -17,7 +17,7 @@ use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::DataPath;
-use crate::api::registry::Registry;
+use crate::api::Registry;
 use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
@@ -86,12 +86,13 @@ pub(super) fn start(
     let create_topic = own_topic_creator(&controller);
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
-        links: link_service(&config, &metadata, &replicas, &controller, peers),
+        links: link_service(&config, &metadata, &replicas, &controller, peers.clone()),
         data_path,
         deletion,
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
+        failover_close: Arc::default(),
         fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
         blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
@@ -117,6 +118,13 @@ pub(super) fn start(
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, shutdown_requests);
     background.spawn(state.links.clone().run());
+    if config.failover_close {
+        let is_silent = move |broker, timeout| {
+            let peers = peers.clone();
+            async move { peers.is_silent(broker, timeout).await }
+        };
+        background.spawn(boxed(state.failover_close.clone().run(config.node_id, state.metadata.clone(), is_silent)));
+    }
     let stuck_writes = state.replicas.stuck_writes();
     lifecycle.spawn(boxed(replace_stuck_network_threads(stuck_writes, state.metadata.clone(), threads.clone())));
     let opening =
@@ -363,8 +371,8 @@ impl SessionObserver for Replicas {
         self.0.replicas.take_longest_flush()
     }
 
-    fn is_comparable(&self) -> bool {
-        self.0.replicas.is_comparable()
+    fn condition(&self) -> raftsman_metadata::BrokerCondition {
+        self.0.replicas.condition()
     }
 
     fn has_missing(&self) -> bool {

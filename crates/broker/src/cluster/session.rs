@@ -2,7 +2,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Generations, LogReport, MetadataImage};
+use raftsman_metadata::{BrokerCondition, Generations, LogReport, MetadataImage};
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
 use raftsman_rpc::{generations_to_pb, id_bytes};
@@ -37,9 +37,8 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn wants_fence(&self) -> bool;
     /// The duration of the longest flush since the last call, among flushes that can delay acknowledgements.
     fn take_longest_flush(&self) -> Option<Duration>;
-    /// Whether heartbeats should report this broker's flush time and scheduling delay, which the controller compares
-    /// between brokers to detect slow ones. False during the catch-up after startup, when flushes are slow.
-    fn is_comparable(&self) -> bool;
+    /// The state of this broker's disks, and of its links to other brokers.
+    fn condition(&self) -> BrokerCondition;
     /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
     /// report them, before it may be unfenced.
     fn has_missing(&self) -> bool;
@@ -331,10 +330,8 @@ impl Session {
     }
 
     fn heartbeat(&self, scheduling_delay: Option<Duration>) -> BrokerHeartbeat {
-        let is_comparable = self.observer.is_comparable();
-        let reported_ms = |delay: Option<Duration>| {
-            delay.filter(|_| is_comparable).map(|delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX))
-        };
+        let reported_ms =
+            |delay: Option<Duration>| delay.map(|delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX));
         let image: Arc<MetadataImage> = self.cache.load();
         let offline: BTreeSet<DirectoryId> = self.broker_status.offline_directories();
         BrokerHeartbeat {
@@ -347,6 +344,7 @@ impl Session {
             logs: self.observer.take_log_reports().iter().map(Into::into).collect(),
             flush_time_ms: reported_ms(self.observer.take_longest_flush()),
             scheduling_delay_ms: reported_ms(scheduling_delay),
+            condition: Some((&self.observer.condition()).into()),
         }
     }
 }

@@ -109,6 +109,8 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         }
         MetadataRecord::SetDeletedMirror { topic, mirror: None, .. } => format!("let deleted topic {topic} be mirrored again"),
         MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
+        MetadataRecord::SetDemotion { broker, demotion: Some(_) } => format!("started maintenance of node {broker}"),
+        MetadataRecord::SetDemotion { broker, demotion: None } => format!("ended maintenance of node {broker}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
         MetadataRecord::AllocateProducerIds { next_producer_id, .. } => format!("raised the next producer id to {next_producer_id}"),
@@ -124,7 +126,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::RegisterController { .. }
         | MetadataRecord::RegisterBroker(_)
         | MetadataRecord::SetGenerations { .. }
-        | MetadataRecord::SetDemotion { .. }
+        | MetadataRecord::SetBrokenLinks(_)
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }
         | MetadataRecord::StartControlledShutdown { .. }
@@ -158,7 +160,7 @@ mod tests {
         let (sender, caller) = (bench.reference(1), Caller::of(Principal::User("ann".into())));
         let changes = vec!["created topic t".to_owned(), "added 2 partitions of topic t".to_owned()];
         let expected = Effect::Audit(Audit { caller: caller.clone(), changes, is_certain: true });
-        bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request })));
+        bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request, survey: None })));
         assert!(!bench.other.contains(&expected));
         bench.commit_all();
         assert!(bench.other.contains(&expected), "{:?}", bench.other);

@@ -119,9 +119,7 @@ impl<R: Rng> Actor<R> {
                 self.rebalance_at = None;
                 self.rebalance_soon(now);
             }
-            Request::AlterPartition(_) | Request::Balance(_) | Request::RestoreBroker(_) if has_changed => {
-                self.rebalance_soon(now)
-            }
+            Request::AlterPartition(_) | Request::Balance(_) if has_changed => self.rebalance_soon(now),
             _ => {}
         }
     }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::{Demotion, MetadataImage, PartitionImage, SlowResource, Slowness, TopicImage, features};
+use raftsman_metadata::{
+    Demotion, DemotionCause, MetadataImage, PartitionImage, SlowResource, Slowness, TopicImage, features,
+};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 
 use super::Event;
@@ -23,12 +25,12 @@ fn run(bench: &mut Bench, seconds: u64, stopping: Option<i32>) {
     }
 }
 
-fn ask(bench: &mut Bench, request: impl FnOnce(&Bench) -> Request) {
+pub(super) fn ask(bench: &mut Bench, request: impl FnOnce(&Bench) -> Request) {
     bench.ask(request(bench));
     bench.commit_all();
 }
 
-fn three_brokers(min_insync_replicas: i32) -> Bench {
+pub(super) fn three_brokers(min_insync_replicas: i32) -> Bench {
     let mut bench = Bench::new();
     Arc::make_mut(&mut bench.actor.config).settings.min_insync_replicas = Some(min_insync_replicas);
     bench.step(Event::ControllersSurveyed(Controllers([(BrokerId(1), Some(features::supported()))].into())));
@@ -52,7 +54,7 @@ fn demoted() -> Bench {
     bench
 }
 
-fn state(bench: &Bench, topic: &str) -> (i32, Vec<i32>) {
+pub(super) fn state(bench: &Bench, topic: &str) -> (i32, Vec<i32>) {
     let partition = &bench.log.topic_by_name(topic).unwrap().partitions[&0];
     (partition.leader.unwrap().0, partition.isr.iter().map(|id| id.0).collect())
 }
@@ -129,7 +131,10 @@ fn a_replica_is_spare_only_if_enough_others_are_in_sync() {
         ("a reassignment is still copying", "2", "", &[1, 3], (&[4], &[1]), true),
     ] {
         let mut image = base.clone();
-        image.demotions.insert(BrokerId(2), Demotion { slowness, quiet_period_ms: 1, stays_in_sync: false });
+        image.demotions.insert(
+            BrokerId(2),
+            Demotion { cause: DemotionCause::Slow(slowness), quiet_period_ms: 1, stays_in_sync: false },
+        );
         let settings = [("min.insync.replicas".into(), min_isr.into())].into();
         image.configs.insert(raftsman_metadata::ConfigResource::cluster(), std::sync::Arc::new(settings));
         for (id, rack) in (1..).zip(racks.chars()) {

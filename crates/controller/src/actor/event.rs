@@ -85,6 +85,8 @@ pub enum Effect {
     /// Reports that the controller became active or inactive. A controller is active, and handles requests, once its
     /// `Activate` record is applied.
     Active(bool),
+    /// Transfer Raft's leadership to another voter, if one responds.
+    TransferLeadership,
     /// Write a message for the operator to the server log.
     Report(Incident),
     /// Write a client's changes to the audit log.

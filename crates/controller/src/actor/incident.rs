@@ -114,13 +114,16 @@ fn cause(
         }
         Request::UnfenceBroker(broker) => info(format!("broker {} is unfenced", broker.broker)),
         Request::ControlledShutdown(broker) => info(format!("broker {} is in controlled shutdown", broker.broker)),
-        Request::DemoteBroker(broker, Demotion { slowness, quiet_period_ms, .. }) => warning(format!(
-            "broker {} is demoted until it has worked normally for {} s, because {slowness}",
+        Request::DemoteBroker(broker, Demotion { cause, quiet_period_ms, .. }) => warning(format!(
+            "broker {} is demoted until it has worked normally for {} s, because {cause}",
             broker.broker,
             quiet_period_ms / 1000
         )),
         Request::RestoreBroker(id) => info(format!("broker {id} is no longer demoted")),
         Request::EnforceDemotions if changes.has_leader_changes() || changes.shrunk.count > 0 => {
+            if reports.fitness().has_faults() {
+                return info("partitions avoid full disks and broken links".to_owned());
+            }
             let demoted = Vec::from_iter(image.demotions.keys().map(ToString::to_string));
             info(format!("broker {} is still demoted", demoted.join(" and broker ")))
         }

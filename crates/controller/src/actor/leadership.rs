@@ -6,12 +6,14 @@ use rand::Rng;
 use super::pipeline::{Internal, Origin, Pipeline};
 use super::{ACTIVATION_RETRY, Actor, Balancer, Effect, Incidents, NotDecided, Pacing, Phase, Reports};
 use crate::decide::Controllers;
+use crate::heartbeat::{Conditions, Isolation};
 
 impl<R: Rng> Actor<R> {
     pub(super) fn become_active(&mut self, now: MonotonicTime, epoch: u64, effects: &mut Vec<Effect>) {
         self.phase = Phase::Active(epoch);
         self.pipeline = Pipeline::new(&self.applied);
         effects.push(Effect::Active(true));
+        self.isolation = Isolation::new(now, self.config.node_id, self.config.session_timeout);
         self.reports.repeat_elections(now);
         let mut wanted = Vec::new();
         self.sessions.activate(now, &self.applied, &mut wanted);
@@ -59,6 +61,7 @@ impl<R: Rng> Actor<R> {
         self.controllers = Controllers::default();
         self.reports = Reports::default();
         self.demotions.degradation.forget_measurements();
+        self.demotions.conditions = Conditions::default();
         let mut wanted = Vec::new();
         self.sessions.deactivate(&mut wanted);
         self.carry_out(now, wanted, effects);

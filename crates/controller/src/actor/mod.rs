@@ -65,6 +65,8 @@ mod event;
 #[cfg(test)]
 mod features_tests;
 #[cfg(test)]
+mod fitness_tests;
+#[cfg(test)]
 mod handover_tests;
 mod incident;
 #[cfg(test)]
@@ -94,7 +96,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
 
 use crate::decide::{ClusterSettings, Controllers, Request};
-use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, SessionEvent, Sessions};
+use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, Isolation, SessionEffect, SessionEvent, Sessions};
 pub use audit::Audit;
 use balancer::{Balancer, BalancerStep};
 pub use decision::{FinishedDecision, PendingDecision};
@@ -167,6 +169,7 @@ pub struct Actor<R> {
     next_proposal: u64,
     parked: usize,
     sessions: Sessions,
+    isolation: Isolation,
     controllers: Controllers,
     returns: Returns,
     reports: Reports,
@@ -187,6 +190,7 @@ impl<R: Rng> Actor<R> {
         let sessions = Sessions::new(config.session_timeout, config.settings.unclean_leader_election);
         Actor {
             meters: Meters::new(config.settings.quota_window),
+            isolation: Isolation::new(MonotonicTime::default(), config.node_id, config.session_timeout),
             config: Arc::new(config),
             rng,
             phase: Phase::Inactive,
@@ -235,7 +239,7 @@ impl<R: Rng> Actor<R> {
             Event::Session(mut event) => {
                 if let SessionEvent::Heartbeat { heartbeat, .. } = &mut event {
                     self.take_reports(now, heartbeat);
-                    self.take_delays(now, heartbeat, effects);
+                    self.check_fitness(now, heartbeat, effects);
                 }
                 let mut wanted = Vec::new();
                 self.sessions.step(now, &self.applied, event, &mut wanted);
@@ -257,6 +261,7 @@ impl<R: Rng> Actor<R> {
             }
             Event::Tick => self.tick(now, effects),
         }
+        self.check_isolation(now, effects);
         self.request_due_elections(now);
         self.balance(now, effects);
         self.advance(now, effects);
@@ -268,8 +273,12 @@ impl<R: Rng> Actor<R> {
             Phase::Inactive | Phase::Activating => None,
             Phase::Waiting(at) => Some(at),
             Phase::Active(_) => {
-                let deadlines =
-                    [self.sessions.next_deadline(), self.balancer.next_deadline(), self.reports.next_deadline()];
+                let deadlines = [
+                    self.sessions.next_deadline(),
+                    self.isolation.next_deadline(),
+                    self.balancer.next_deadline(),
+                    self.reports.next_deadline(),
+                ];
                 deadlines.into_iter().flatten().min()
             }
         };
@@ -333,7 +342,11 @@ impl<R: Rng> Actor<R> {
                 SessionEffect::Reply { stream, reply } => effects.push(Effect::RespondToHeartbeat { stream, reply }),
                 SessionEffect::Close { stream } => effects.push(Effect::CloseStream { stream }),
                 SessionEffect::Probe { probe, host, port } => effects.push(Effect::Probe { probe, host, port }),
-                SessionEffect::Expire(broker, expiry) => self.request_internally(Internal::Fence(broker, expiry)),
+                SessionEffect::Expire(broker, expiry) => {
+                    if self.isolation.on_expiry(now, &self.applied, broker, expiry) {
+                        self.request_internally(Internal::Fence(broker, expiry));
+                    }
+                }
                 SessionEffect::FenceStalled(broker) => self.request_internally(Internal::FenceStalled(broker)),
                 SessionEffect::Unfence(broker) => self.request_internally(Internal::Unfence(broker)),
                 SessionEffect::StartShutdown(broker) => self.continue_shutdown(now, broker, effects),
@@ -357,6 +370,9 @@ impl<R: Rng> Actor<R> {
         self.sessions.observe(now, &self.applied, &image);
         self.returns.observe(now, &self.applied, &image);
         self.demotions.degradation.observe(now, &self.applied, &image);
+        if self.is_active() && self.applied.demotions.keys().any(|id| !image.is_demoted(*id)) {
+            self.rebalance_soon(now);
+        }
         self.applied = image;
         if let Phase::Active(epoch) = self.phase
             && self.applied.controller != Some((self.config.node_id, epoch))

@@ -13,7 +13,7 @@ use rand::Rng;
 use super::Actor;
 use super::pipeline::Internal;
 use super::returns::Returns;
-use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, ReportedLog};
+use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, Fitness, ReportedLog};
 use crate::heartbeat::Heartbeat;
 
 /// How often the log directory generations of running brokers are written to the metadata log. A generation is a
@@ -36,6 +36,7 @@ pub(super) struct Reports {
 /// The log directory generations and log summaries that brokers have reported. Each decision gets a copy.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReceivedReports {
+    pub fitness: Arc<Fitness>,
     generations: BTreeMap<BrokerId, Generations>,
     partitions: imbl::OrdMap<TopicIdPartition, LeaderlessPartition>,
 }
@@ -155,6 +156,10 @@ impl CurrentReports<'_> {
 }
 
 impl BrokerReports for CurrentReports<'_> {
+    fn fitness(&self) -> &Fitness {
+        &self.reports.fitness
+    }
+
     fn log(&self, at: TopicIdPartition, id: BrokerId) -> ReportedLog {
         let Some(broker) = self.image.broker(id).filter(|broker| features::reports_logs(broker)) else {
             return ReportedLog::Unsupported;

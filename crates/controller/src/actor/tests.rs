@@ -73,6 +73,7 @@ impl Bench {
             offline_directories: Vec::new(),
             generations: Default::default(),
             logs: Vec::new(),
+            condition: Default::default(),
             delays: Default::default(),
         }
     }
@@ -218,7 +219,7 @@ pub(super) fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
 pub(super) fn create_all(bench: &Bench, topics: Vec<CreatableTopic>) -> Request {
     let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() });
     let (sender, caller) = (bench.reference(1), Caller::NODE);
-    Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request }))
+    Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request, survey: None }))
 }
 
 fn error_of(reply: &Result<Reply, NotDecided>) -> ErrorCode {

@@ -18,15 +18,15 @@ mod request;
 
 use rand::Rng;
 
-pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
-pub use brokers::demotion::{awaits_demoted_broker, why_not_demotable};
+pub use admin::{Forwarded, KafkaRequest, KafkaResponse, NodeSurvey};
+pub use brokers::demotion::{awaits_demoted_broker, is_demotion_enabled, why_not_demotable};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::generations::stale_directories;
 pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::{RegisterBroker, Registered};
 pub use context::{
-    BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Liveness, ReportedLog, RequestError,
-    TokenSettings,
+    BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Fitness, Liveness, ReportedLog,
+    RequestError, TokenSettings,
 };
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;

@@ -25,11 +25,11 @@ pub enum Request {
     /// A broker wants to stop, so other brokers must take over as leaders. Requested by the controller's heartbeat
     /// tracking.
     ControlledShutdown(BrokerReference),
-    /// Demotes a broker that is much slower than the others. Requested by the controller itself.
+    /// Demotes a broker that cannot serve well. Requested by the controller itself.
     DemoteBroker(BrokerReference, Demotion),
-    /// Ends the demotion of a slow broker. Requested by the controller itself.
+    /// Ends the demotion of a broker. Requested by the controller itself.
     RestoreBroker(BrokerId),
-    /// Reapplies the current demotions of slow brokers to all partitions. Requested by the controller itself.
+    /// Reapplies the current demotions and broken links to all partitions. Requested by the controller itself.
     EnforceDemotions,
     /// Log directories of a broker went offline. The replicas in those directories leave the ISR and the ELR.
     DirectoriesOffline {

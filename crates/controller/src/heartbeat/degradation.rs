@@ -1,4 +1,5 @@
-//! Finds brokers that are much slower than the others, and decides when their demotions end. A pure state machine.
+//! Chooses the brokers to demote, and decides when their demotions end. A pure state machine. A broker is demoted if it
+//! has the most broken links or a full disk, is fenced repeatedly, or is much slower than the others.
 //!
 //! Heartbeats carry each broker's own flush time and scheduling delay. Network latency is not measured, so a distant
 //! broker does not count as slow. In each one-second round, a broker's median delay is compared with those of the other
@@ -8,11 +9,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftsman_metadata::{Demotion, MetadataImage, SlowResource, Slowness, StaticSettings};
-use raftsman_settings::node::{BROKER_DEMOTION_ENABLE, BROKER_DEMOTION_THRESHOLD_MS};
+use raftsman_metadata::{BrokerState, Demotion, DemotionCause, MetadataImage, SlowResource, Slowness, StaticSettings};
+use raftsman_settings::node::BROKER_DEMOTION_THRESHOLD_MS;
 use raftsman_types::{BrokerId, MonotonicTime, StableSort};
 
-use crate::decide::{BrokerReference, why_not_demotable};
+use crate::decide::{BrokerReference, Fitness, is_demotion_enabled, why_not_demotable};
 
 const ROUND: Duration = Duration::from_secs(1);
 /// A broker is demoted after it has been slow for this many consecutive rounds.
@@ -33,11 +34,16 @@ const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// few rounds without a flush, do not reset it.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
 const MAX_SAMPLES: usize = 64;
+/// A broker that is fenced this often within `MAX_STREAK_GAP` is flapping.
+const FLAPS: usize = 3;
 /// A shorter scheduling delay is not the reason why a broker was fenced.
 const MIN_PAUSE_MS: u32 = 500;
 
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
 const MAX_QUIET_PERIOD_MS: u32 = 640_000;
+/// The limit for other causes than slowness. A demotion takes load off a slow broker and so may hide its slowness, but
+/// the other faults remain visible.
+const MAX_FAULT_QUIET_PERIOD_MS: u32 = 30_000;
 /// If a broker is demoted again within this time after its last demotion ended, its quiet period doubles, up to
 /// `MAX_QUIET_PERIOD_MS`. The quiet period is how long a broker must work normally for its demotion to end.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
@@ -55,22 +61,26 @@ pub struct Delays {
     pub scheduling_ms: Option<u32>,
 }
 
-/// An action that slow-broker detection requests. `Demote` and `Restore` are repeated in each round until the metadata
+/// An action that [`Degradation`] requests. `Demote` and `Restore` are repeated in each round until the metadata
 /// reflects them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DegradationEffect {
     Demote(BrokerReference, Demotion),
     Restore(BrokerId),
-    /// The broker has become slow but cannot be demoted. The string gives the reason.
-    Tolerate(BrokerId, Slowness, &'static str),
+    /// The broker should be demoted, but cannot be. The string gives the reason.
+    Tolerate(BrokerId, DemotionCause, &'static str),
 }
 
 #[derive(Debug, Default)]
 pub struct Degradation {
     round_ends: Option<MonotonicTime>,
     brokers: BTreeMap<BrokerReference, Measurements>,
-    /// For each broker, when its last demotion ended, and how long the broker had to work normally to end it (ms).
-    ended: BTreeMap<BrokerId, (MonotonicTime, u32)>,
+    /// The brokers that were slow in the last round, slowest first.
+    slow: Vec<(BrokerReference, Slowness)>,
+    /// Each broker's last demotion, and when it ended.
+    ended: BTreeMap<BrokerId, (MonotonicTime, Demotion)>,
+    /// When each broker was last fenced, latest first. A restart begins a new list.
+    fencings: BTreeMap<BrokerReference, [Option<MonotonicTime>; FLAPS]>,
 }
 
 #[derive(Debug, Default)]
@@ -80,28 +90,8 @@ struct Measurements {
     /// When the demoted broker's current period of normal operation began.
     quiet_since: Option<MonotonicTime>,
     is_tolerated: bool,
-    /// The time and length (ms) of the last pauses that the broker reported while fenced, latest first. They count
-    /// separately, because a broker sends no heartbeats during a pause, so medians hide even the longest pauses.
-    pauses: [Option<(MonotonicTime, u32)>; SLOW_ROUNDS as usize],
-}
-
-impl Measurements {
-    fn record_pause(&mut self, now: MonotonicTime, delay_ms: u32) {
-        if delay_ms >= MIN_PAUSE_MS {
-            self.pauses.rotate_right(1);
-            self.pauses[0] = Some((now, delay_ms));
-        }
-    }
-
-    fn is_normal(&self, now: MonotonicTime) -> bool {
-        self.series.iter().all(|series| series.slow_rounds == 0)
-            && self.pause_ms(self.pauses.len() - 1, now, MAX_STREAK_GAP).is_none()
-    }
-
-    /// Returns the length of the pause at `index`, if it ended at most `max_age` ago.
-    fn pause_ms(&self, index: usize, now: MonotonicTime, max_age: Duration) -> Option<u32> {
-        self.pauses[index].filter(|(at, _)| now.since(*at) <= max_age).map(|(_, delay_ms)| delay_ms)
-    }
+    /// The length of the pause that explains the broker's last fencing, if it reported one.
+    pause_ms: Option<u32>,
 }
 
 #[derive(Debug, Default)]
@@ -135,12 +125,22 @@ impl Series {
 }
 
 impl Degradation {
-    /// Records the demotions that ended between the images `before` and `after`. Every controller calls this, so that a
+    /// Records the fencings and ended demotions between `before` and `after`. Every controller calls this, so that a
     /// new active controller also recognizes a broker that is demoted repeatedly.
     pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         for (id, demotion) in before.demotions.iter().filter(|(id, _)| !after.is_demoted(**id)) {
-            self.ended.insert(*id, (now, demotion.quiet_period_ms));
+            self.ended.insert(*id, (now, *demotion));
         }
+        for fenced in after.brokers.values().filter(|it| it.state == BrokerState::Fenced && before.is_active(it.id)) {
+            let broker = BrokerReference { broker: fenced.id, broker_epoch: fenced.broker_epoch };
+            if is_registered(before, broker) {
+                let times = self.fencings.entry(broker).or_default();
+                times.rotate_right(1);
+                times[0] = Some(now);
+                self.brokers.entry(broker).and_modify(|it| (it.pause_ms, it.quiet_since) = (None, None));
+            }
+        }
+        self.fencings.retain(|broker, _| is_registered(after, *broker));
         self.ended.retain(|_, (at, _)| now.since(*at) < RELAPSE_WINDOW);
     }
 
@@ -148,9 +148,10 @@ impl Degradation {
     pub fn forget_measurements(&mut self) {
         self.round_ends = None;
         self.brokers.clear();
+        self.slow.clear();
     }
 
-    /// Records the delays in a heartbeat. If the heartbeat ends the current round, returns that round's effects. `file`
+    /// Records the delays in a heartbeat. Returns whether it ends a round, so that `judge` is due. `file`
     /// holds the settings from this controller's server.properties.
     pub fn heartbeat(
         &mut self,
@@ -159,68 +160,95 @@ impl Degradation {
         file: &StaticSettings,
         sender: BrokerReference,
         delays: Delays,
-    ) -> Option<Vec<DegradationEffect>> {
+    ) -> bool {
         if is_registered(image, sender) {
             let flush_ms = delays.flush_ms.filter(|_| image.is_active(sender.broker));
             let measurements = self.brokers.entry(sender).or_default();
-            if let Some(delay_ms) = delays.scheduling_ms.filter(|_| !image.is_active(sender.broker)) {
-                measurements.record_pause(now, delay_ms);
+            if !image.is_active(sender.broker) {
+                measurements.pause_ms =
+                    measurements.pause_ms.max(delays.scheduling_ms.filter(|ms| *ms >= MIN_PAUSE_MS));
             }
             for (series, sample) in measurements.series.iter_mut().zip([delays.scheduling_ms, flush_ms]) {
                 series.samples.extend(sample.filter(|_| series.samples.len() < MAX_SAMPLES));
             }
         }
         if now < *self.round_ends.get_or_insert(now + ROUND) {
-            return None;
+            return false;
         }
         self.round_ends = Some(now + ROUND);
-        Some(self.close_round(now, image, file))
+        self.close_round(now, image, file);
+        true
     }
 
-    fn close_round(
-        &mut self,
-        now: MonotonicTime,
-        image: &MetadataImage,
-        file: &StaticSettings,
-    ) -> Vec<DegradationEffect> {
-        let is_enabled =
-            image.cluster_setting(BROKER_DEMOTION_ENABLE).or_else(|| BROKER_DEMOTION_ENABLE.value_in(file));
+    fn close_round(&mut self, now: MonotonicTime, image: &MetadataImage, file: &StaticSettings) {
         let threshold_ms =
             image.cluster_setting(BROKER_DEMOTION_THRESHOLD_MS).or_else(|| BROKER_DEMOTION_THRESHOLD_MS.value_in(file));
         let threshold_ms = threshold_ms.map_or(u32::MAX, i32::unsigned_abs);
         self.brokers.retain(|broker, _| is_registered(image, *broker));
         self.brokers.values_mut().flat_map(|it| &mut it.series).for_each(|series| series.close_round(now));
-        let mut slow: Vec<(BrokerReference, Slowness)> = Vec::new();
+        self.slow.clear();
         for broker in Vec::from_iter(self.brokers.keys().copied()) {
             let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, broker, resource, threshold_ms));
-            slow.extend(
-                cpu.or_else(|| self.compare_pauses(now, image, broker, threshold_ms))
-                    .or(disk)
-                    .map(|slowness| (broker, slowness)),
-            );
+            self.slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
         }
-        slow.retain(|(broker, _)| image.is_active(broker.broker));
-        let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
-        slow.retain(|(broker, _)| !image.is_demoted(broker.broker));
-        slow.stable_sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
-        for (broker, slowness) in slow {
-            let disabled = (is_enabled != Some(true)).then_some("broker.demotion.enable is false");
-            let Some(reason) = disabled.or_else(|| why_not_demotable(image, broker.broker)) else {
-                let quiet_period_ms = self.next_quiet_period_ms(now, broker.broker);
-                effects.push(DegradationEffect::Demote(
-                    broker,
-                    Demotion { slowness, quiet_period_ms, stays_in_sync: false },
-                ));
+        self.slow.stable_sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
+    }
+
+    /// Returns the demotions to begin and to end. Call it after each round, and when `fitness` has changed.
+    pub fn judge(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        file: &StaticSettings,
+        fitness: &Fitness,
+    ) -> Vec<DegradationEffect> {
+        let is_enabled = is_demotion_enabled(image, file);
+        let unfit = self.unfit(now, image, fitness);
+        let is_normal = |broker: &BrokerReference| {
+            unfit.iter().all(|(other, _)| other != broker)
+                && self.brokers[broker].series.iter().all(|series| series.slow_rounds == 0)
+                && self.recent_fencings(now, *broker) < FLAPS
+        };
+        let normal = Vec::from_iter(self.brokers.keys().copied().filter(is_normal));
+        let mut effects = match is_enabled {
+            true => self.restorations(now, image, &unfit, &normal),
+            false => image.demotions.keys().copied().map(DegradationEffect::Restore).collect(),
+        };
+        effects.retain(|effect| !matches!(effect, DegradationEffect::Restore(id) if image.is_in_maintenance(*id)));
+        for (broker, cause) in unfit.into_iter().filter(|(broker, _)| !image.is_demoted(broker.broker)) {
+            let disabled = (!is_enabled).then_some("broker.demotion.enable is false");
+            let Some(reason) = disabled.or_else(|| why_not_demotable(image, broker.broker, cause)) else {
+                let quiet_period_ms = self.next_quiet_period_ms(now, broker.broker, cause);
+                effects
+                    .push(DegradationEffect::Demote(broker, Demotion { cause, quiet_period_ms, stays_in_sync: false }));
                 break;
             };
             if self.brokers.get_mut(&broker).is_some_and(|it| !std::mem::replace(&mut it.is_tolerated, true)) {
-                effects.push(DegradationEffect::Tolerate(broker.broker, slowness, reason));
+                effects.push(DegradationEffect::Tolerate(broker.broker, cause, reason));
             }
         }
-        for measurements in self.brokers.values_mut() {
-            measurements.is_tolerated &= !measurements.is_normal(now);
+        for (broker, measurements) in &mut self.brokers {
+            measurements.is_tolerated &= !normal.contains(broker);
         }
         effects
+    }
+
+    /// Returns the unfenced brokers that should be demoted, the most urgent first.
+    fn unfit(
+        &self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        fitness: &Fitness,
+    ) -> Vec<(BrokerReference, DemotionCause)> {
+        let active = || self.brokers.keys().copied().filter(|it| image.is_active(it.broker));
+        let culprit = most_broken(image, fitness);
+        let unreachable = active().filter(|it| Some(it.broker) == culprit).map(|it| (it, DemotionCause::Unreachable));
+        let others_have_space = 2 * fitness.full.len() <= active().count();
+        let full = active().filter(|it| others_have_space && fitness.is_full(it.broker));
+        let flapping = active().filter_map(|it| Some((it, self.compare_fencings(now, image, it)?)));
+        let slow = self.slow.iter().filter(|(it, _)| image.is_active(it.broker));
+        let slow = slow.map(|(it, slowness)| (*it, DemotionCause::Slow(*slowness)));
+        unreachable.chain(full.map(|it| (it, DemotionCause::DiskFull))).chain(flapping).chain(slow).collect()
     }
 
     /// Compares a broker's delay for one resource with its peers' delays in this round. Returns the measurements if the
@@ -247,24 +275,33 @@ impl Degradation {
         (series.slow_rounds >= rounds).then_some(Slowness { resource: RESOURCES[resource], delay_ms, peer_delay_ms })
     }
 
-    /// Returns the measurements if the broker has just had another of several pauses, unlike its peers.
-    fn compare_pauses(
+    fn recent_fencings(&self, now: MonotonicTime, broker: BrokerReference) -> usize {
+        let times = self.fencings.get(&broker).into_iter().flatten().flatten();
+        times.filter(|at| now.since(**at) <= MAX_STREAK_GAP).count()
+    }
+
+    /// Returns a cause if the broker was fenced repeatedly since its last demotion, unlike most of its peers. While it
+    /// is demoted, each fencing restarts its quiet period instead.
+    fn compare_fencings(
         &self,
         now: MonotonicTime,
         image: &MetadataImage,
         broker: BrokerReference,
-        threshold_ms: u32,
-    ) -> Option<Slowness> {
-        let own = self.brokers.get(&broker)?;
-        own.pause_ms(own.pauses.len() - 1, now, MAX_STREAK_GAP)?;
-        let delay_ms = own.pause_ms(0, now, PEER_VALUE_LIFETIME)?;
-        // One pause of a peer does not count.
-        let delay_of = |peer: &Measurements| peer.pause_ms(1, now, MAX_STREAK_GAP).max(peer.series[0].as_peer(now));
-        let peers = Vec::from_iter(self.peers_of(image, broker).filter_map(delay_of));
-        let has_peers = peers.len() >= MIN_PEERS;
-        let peer_delay_ms = upper_median(peers)?;
-        let is_slow = has_peers && delay_ms >= threshold_ms.max(peer_delay_ms.saturating_mul(SLOW_FACTOR));
-        is_slow.then_some(Slowness { resource: SlowResource::Cpu, delay_ms, peer_delay_ms })
+    ) -> Option<DemotionCause> {
+        let is_new = self.fencings.get(&broker)?[0] > self.ended.get(&broker.broker).map(|(at, _)| *at);
+        if !is_new || image.is_demoted(broker.broker) || self.recent_fencings(now, broker) < FLAPS {
+            return None;
+        }
+        let peers = || self.brokers.keys().filter(|peer| **peer != broker);
+        // One fencing of a peer does not count.
+        let steady = peers().filter(|peer| self.recent_fencings(now, **peer) <= 1).count();
+        if steady < MIN_PEERS || 2 * steady <= peers().count() {
+            return None;
+        }
+        let Some(delay_ms) = self.brokers.get(&broker)?.pause_ms else { return Some(DemotionCause::Flapping) };
+        let delays = self.peers_of(image, broker).filter_map(|peer| peer.series[0].as_peer(now));
+        let peer_delay_ms = upper_median(delays.collect())?;
+        Some(DemotionCause::Slow(Slowness { resource: SlowResource::Cpu, delay_ms, peer_delay_ms }))
     }
 
     fn peers_of(&self, image: &MetadataImage, broker: BrokerReference) -> impl Iterator<Item = &Measurements> {
@@ -275,29 +312,26 @@ impl Degradation {
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
-        slow: &[(BrokerReference, Slowness)],
-        is_enabled: bool,
+        unfit: &[(BrokerReference, DemotionCause)],
+        normal: &[BrokerReference],
     ) -> Vec<DegradationEffect> {
-        if !is_enabled {
-            return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
-        }
         // Only one broker or rack can be demoted at a time, so a current demotion may prevent the demotion of another
-        // slow broker. In that case, end the demotion of each broker that works normally again. Do not wait for its
+        // broker. In that case, end the demotion of each broker that works normally again. Do not wait for its
         // quiet period, the time for which it would usually have to stay normal first.
-        let is_in_the_way = slow
-            .iter()
-            .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());
+        let is_in_the_way = unfit.iter().any(|(other, cause)| {
+            !image.is_demoted(other.broker) && why_not_demotable(image, other.broker, *cause).is_some()
+        });
         let mut effects = Vec::new();
         for (broker, measurements) in &mut self.brokers {
             let Some(demotion) = image.demotions.get(&broker.broker).filter(|_| image.is_active(broker.broker)) else {
                 measurements.quiet_since = None;
                 continue;
             };
-            let is_slow = slow.iter().any(|(other, _)| other == broker);
-            let quiet_since = measurements.quiet_since.filter(|_| !is_slow).unwrap_or(now);
+            let is_unfit = unfit.iter().any(|(other, _)| other == broker);
+            let quiet_since = measurements.quiet_since.filter(|_| !is_unfit).unwrap_or(now);
             measurements.quiet_since = Some(quiet_since);
             if now.since(quiet_since) >= Duration::from_millis(demotion.quiet_period_ms.into())
-                || (is_in_the_way && measurements.is_normal(now))
+                || (is_in_the_way && normal.contains(broker))
             {
                 effects.push(DegradationEffect::Restore(broker.broker));
             }
@@ -305,10 +339,30 @@ impl Degradation {
         effects
     }
 
-    fn next_quiet_period_ms(&self, now: MonotonicTime, broker: BrokerId) -> u32 {
-        let relapse = self.ended.get(&broker).filter(|(at, _)| now.since(*at) < RELAPSE_WINDOW);
-        relapse.map_or(FIRST_QUIET_PERIOD_MS, |(_, last_ms)| last_ms.saturating_mul(2).min(MAX_QUIET_PERIOD_MS))
+    fn next_quiet_period_ms(&self, now: MonotonicTime, broker: BrokerId, cause: DemotionCause) -> u32 {
+        let is_slow = cause.slowness().is_some();
+        let relapse = self
+            .ended
+            .get(&broker)
+            .filter(|(at, last)| now.since(*at) < RELAPSE_WINDOW && last.cause.slowness().is_some() == is_slow);
+        let max_ms = if is_slow { MAX_QUIET_PERIOD_MS } else { MAX_FAULT_QUIET_PERIOD_MS };
+        relapse.map_or(0, |(_, last)| last.quiet_period_ms.saturating_mul(2)).clamp(FIRST_QUIET_PERIOD_MS, max_ms)
     }
+}
+
+/// Returns the broker with the most broken links. A tie goes to a broker that is already demoted, then to the one that
+/// the most brokers cannot reach, and then to one whose demotion does not move the active controller.
+fn most_broken(image: &MetadataImage, fitness: &Fitness) -> Option<BrokerId> {
+    let mut counts = BTreeMap::<BrokerId, (usize, usize)>::new();
+    for link in &fitness.broken {
+        counts.entry(link.from).or_default().0 += 1;
+        counts.entry(link.to).or_default().1 += 1;
+    }
+    let controller = image.controller.map(|(id, _)| id);
+    let worst = counts.into_iter().max_by_key(|&(id, (outgoing, incoming))| {
+        (outgoing + incoming, image.is_demoted(id), incoming, Some(id) != controller)
+    });
+    worst.map(|(id, _)| id)
 }
 
 fn is_registered(image: &MetadataImage, broker: BrokerReference) -> bool {

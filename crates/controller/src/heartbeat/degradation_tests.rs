@@ -1,11 +1,11 @@
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, SlowResource, StaticSettings, features};
+use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, StaticSettings, features};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime};
 
 use super::tests::broker;
 use super::{Degradation, DegradationEffect, Delays};
-use crate::decide::BrokerReference;
+use crate::decide::{BrokerReference, Fitness};
 
 /// Returns the delays that a broker reports, given the broker id and the time in milliseconds.
 type Reports = fn(i32, u64) -> Delays;
@@ -28,7 +28,7 @@ struct Cluster {
 impl Cluster {
     fn of(brokers: i32) -> Cluster {
         let mut image = MetadataImage::default();
-        image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 4);
+        image.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), 5);
         image.brokers.extend((1..=brokers).map(|id| (BrokerId(id), broker(id, 1, BrokerState::Unfenced))));
         Cluster { image, file: StaticSettings::new(), degradation: Degradation::default(), now_ms: 0 }
     }
@@ -42,9 +42,10 @@ impl Cluster {
             for id in Vec::from_iter(self.image.brokers.keys().copied()) {
                 let sender = BrokerReference { broker: id, broker_epoch: BrokerEpoch(1) };
                 let delays = reports(id.0, self.now_ms);
-                for effect in
-                    self.degradation.heartbeat(now, &self.image, &self.file, sender, delays).unwrap_or_default()
-                {
+                if !self.degradation.heartbeat(now, &self.image, &self.file, sender, delays) {
+                    continue;
+                }
+                for effect in self.degradation.judge(now, &self.image, &self.file, &Fitness::default()) {
                     log.push(format!("{}: {}", self.now_ms / 1000, self.commit(now, effect)));
                 }
             }
@@ -56,8 +57,8 @@ impl Cluster {
     fn commit(&mut self, now: MonotonicTime, effect: DegradationEffect) -> String {
         let (broker, demotion, text) = match effect {
             DegradationEffect::Demote(BrokerReference { broker, .. }, demotion) => {
-                let resource = if demotion.slowness.resource == SlowResource::Cpu { "cpu" } else { "disk" };
-                (broker, Some(demotion), format!("demote {broker} {resource} {}s", demotion.quiet_period_ms / 1000))
+                let cause = demotion.cause.name();
+                (broker, Some(demotion), format!("demote {broker} {cause} {}s", demotion.quiet_period_ms / 1000))
             }
             DegradationEffect::Restore(broker) => (broker, None, format!("restore {broker}")),
             DegradationEffect::Tolerate(broker, _, reason) => return format!("tolerate {broker}: {reason}"),
@@ -166,19 +167,22 @@ fn a_slow_broker_that_may_not_be_demoted_is_reported_once() {
 }
 
 #[test]
-fn a_broker_that_is_fenced_in_each_pause_is_demoted_until_the_pauses_end() {
+fn a_broker_that_is_fenced_repeatedly_is_demoted_until_that_ends() {
     const PAUSED: Delays = Delays { flush_ms: None, scheduling_ms: Some(1500) };
     // These brokers report each pause just before they are unfenced. Their other heartbeats are on time.
     let run = |paused: &[i32], until_s: u64| {
         let (mut cluster, mut log) = (Cluster::of(3), Vec::new());
         for second in 0..until_s {
             let state = if second % 2 == 0 { BrokerState::Fenced } else { BrokerState::Unfenced };
+            let before = cluster.image.clone();
             cluster.image.brokers.extend(paused.iter().map(|id| (BrokerId(*id), broker(*id, 1, state))));
+            cluster.degradation.observe(MonotonicTime::from_millis(cluster.now_ms), &before, &cluster.image);
             log.extend(cluster.run(second + 1, |id, ms| when(id > 1 && ms % 2000 == 800, PAUSED)));
         }
         [log, cluster.run(100, |_, _| disk(2))].concat()
     };
-    assert_eq!(run(&[2], 40), ["5: demote 2 cpu 10s", "51: restore 2"]);
+    assert_eq!(run(&[2], 40), ["5: demote 2 cpu 10s", "49: restore 2"]);
+    assert_eq!(run(&[1], 6), ["5: demote 1 flapping 10s", "16: restore 1"], "broker 1 reports no pauses");
     assert_eq!(run(&[2], 4), [""; 0], "two pauses are a hiccup");
     assert_eq!(run(&[2, 3], 40), [""; 0], "most brokers have pauses");
 }

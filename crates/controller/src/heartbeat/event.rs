@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Generations, LogReport};
+use raftsman_metadata::{BrokerCondition, Generations, LogReport};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 
 use super::Delays;
@@ -53,6 +53,7 @@ pub struct Heartbeat {
     /// stream are omitted.
     pub logs: Vec<LogReport>,
     pub delays: Delays,
+    pub condition: BrokerCondition,
 }
 
 /// The result of a probe, which connects to a broker. The attempt times out after [`super::probe_timeout`].

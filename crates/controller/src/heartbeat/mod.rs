@@ -5,12 +5,15 @@
 //! this controller run a probe. A process that hangs or is suspended keeps its connections, so it is detected only by
 //! its missing heartbeats.
 //!
-//! `degradation` finds the brokers that are alive but slow.
+//! `conditions` collects broken links and full disks, and `degradation` chooses the brokers to demote. `isolation`
+//! postpones fencing if the fault may be this controller's.
 
+mod conditions;
 mod degradation;
 #[cfg(test)]
 mod degradation_tests;
 mod event;
+mod isolation;
 mod session;
 mod sessions;
 #[cfg(test)]
@@ -18,8 +21,10 @@ mod tests;
 
 use std::time::Duration;
 
+pub use conditions::Conditions;
 pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
+pub use isolation::Isolation;
 pub use sessions::{BrokerPosition, Sessions};
 
 /// Returns the connect timeout of a probe, which checks whether a broker is down. Probes need a timeout because

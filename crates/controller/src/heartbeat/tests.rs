@@ -105,6 +105,7 @@ fn heartbeat(sender: BrokerReference) -> Heartbeat {
         offline_directories: Vec::new(),
         generations: Default::default(),
         logs: Vec::new(),
+        condition: Default::default(),
         delays: Default::default(),
     }
 }

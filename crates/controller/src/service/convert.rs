@@ -75,6 +75,7 @@ pub(super) fn heartbeat(message: &pb::BrokerHeartbeat) -> Result<Heartbeat> {
         generations: generations_from_pb(&message.generations)?,
         logs: all(&message.logs, LogReport::try_from)?,
         delays: Delays { flush_ms: message.flush_time_ms, scheduling_ms: message.scheduling_delay_ms },
+        condition: message.condition.as_ref().map(Into::into).unwrap_or_default(),
     })
 }
 
@@ -146,5 +147,6 @@ pub(super) fn forward(request: &pb::ForwardRequest) -> Result<Option<Request>> {
     let decoded = KafkaRequest::decode(key, version, request.body.clone());
     let decoded = decoded.map_err(|error| ConvertError::Malformed { field: "body", reason: error.to_string() })?;
     let caller = caller_from_pb(request)?;
-    Ok(decoded.map(|request| Request::Forwarded(Box::new(Forwarded { sender, caller, version, request }))))
+    Ok(decoded
+        .map(|request| Request::Forwarded(Box::new(Forwarded { sender, caller, version, request, survey: None }))))
 }

@@ -324,6 +324,7 @@ impl Driver {
                 self.streams.remove(&stream);
             }
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
+            Effect::TransferLeadership => self.quorum.transfer_leadership(),
             Effect::PlanMoves(image) => self.plan_moves(*image),
             Effect::Active(active) => {
                 let role = if active { "is now active" } else { "is no longer active" };

@@ -149,7 +149,7 @@ fn of_broker(id: BrokerId, before: &MetadataImage, after: &MetadataImage, delta:
         (Some(BrokerState::Unfenced), Some(BrokerState::ControlledShutdown)) => Some(Event::BrokerStopping { broker }),
         (Some(_), None) => Some(Event::BrokerRemoved { broker }),
         _ if before.is_demoted(id) != after.is_demoted(id) => Some(match after.demotions.get(&id) {
-            Some(demotion) => Event::BrokerDemoted { broker, reason: demotion.slowness.to_string() },
+            Some(demotion) => Event::BrokerDemoted { broker, reason: demotion.cause.to_string() },
             None => Event::BrokerRestored { broker },
         }),
         _ => None,

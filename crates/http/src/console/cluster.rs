@@ -35,13 +35,14 @@ pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, qu
     }
     // Read before the image, so that a change in between is only sent twice.
     let seen = console.feed.changes();
-    let mut view = describe(&user.image());
+    let is_in_contact = console.replicas.is_in_contact();
+    let mut view = describe(&user.image(), console.node_id, is_in_contact);
     view["seen"] = seen.into();
     view["now"] = now_ms().into();
     view["node"] = console.node_id.0.into();
     view["release"] = raftsman_types::version::NUMBER.into();
     view["commit"] = raftsman_types::version::commit().into();
-    view["inContact"] = console.replicas.is_in_contact().into();
+    view["inContact"] = is_in_contact.into();
     view["mayWrite"] = console.may_write.into();
     if let Principal::User(name) = &user.caller.principal
         && user.caller.principal != Principal::anonymous()
@@ -111,7 +112,8 @@ impl Counts {
     }
 }
 
-fn describe(image: &MetadataImage) -> Value {
+/// Without contact to an active controller, the image may be stale, and only this node is known to be up.
+fn describe(image: &MetadataImage, this_node: BrokerId, is_in_contact: bool) -> Value {
     let mut counts = Counts::default();
     let mut troubled = Vec::new();
     for topic in image.topics.values() {
@@ -129,7 +131,7 @@ fn describe(image: &MetadataImage) -> Value {
     let level = image.features.get(features::METADATA_VERSION).copied();
     json!({
         "clusterId": image.cluster_id.as_deref(),
-        "controller": image.controller.map(|(id, _)| id.0),
+        "controller": image.controller.filter(|_| is_in_contact).map(|(id, _)| id.0),
         "kafka": level.and_then(features::metadata_version_name),
         "brokers": image.brokers.values().map(|broker| {
             let (led, held, behind) = counts.brokers.get(&broker.id).copied().unwrap_or_default();
@@ -137,18 +139,22 @@ fn describe(image: &MetadataImage) -> Value {
             let for_clients = broker.listeners.iter().find(|listener| listener.name != broker.inter_broker_listener);
             let listener = for_clients.or(broker.inter_broker());
             let version = broker.features.iter().find(|(name, _, _)| &**name == features::METADATA_VERSION);
+            let broken_links = image.broken_links().filter(|link| link.to == broker.id);
             json!({
                 "id": broker.id.0,
                 "state": match broker.state {
-                    BrokerState::Unfenced => "up",
                     BrokerState::Fenced => "down",
+                    _ if !is_in_contact && broker.id != this_node => "unknown",
+                    BrokerState::Unfenced => "up",
                     BrokerState::ControlledShutdown => "stopping",
                 },
                 "address": listener.map(|listener| join_host_port(&listener.host, listener.port)),
                 "rack": broker.rack.as_deref(),
                 "kafka": version.and_then(|(_, _, highest)| features::metadata_version_name(*highest)),
                 "failedDirectories": broker.offline_directories.len(),
-                "demotionReason": image.demotions.get(&broker.id).map(|demotion| demotion.slowness.to_string()),
+                "demotionReason": image.demotions.get(&broker.id).map(|demotion| demotion.cause.to_string()),
+                "isInMaintenance": image.is_in_maintenance(broker.id),
+                "unreachableFrom": Vec::from_iter(broken_links.map(|link| link.from.0)),
                 "leaders": led,
                 "replicas": held,
                 "behind": behind,
@@ -196,7 +202,7 @@ mod tests {
         (partition.isr, partition.leader) = (Vec::new(), None);
         topic.partitions.insert(0, Arc::new(partition));
         image.topics.insert(topic.id, Arc::new(topic));
-        let view = describe(&image);
+        let view = describe(&image, BrokerId(1), true);
         let counts = ["topics", "partitions", "underReplicated", "leaderless", "readOnly", "moving"];
         assert_eq!(counts.map(|name| view[name].as_i64().unwrap()), [1, 3, 1, 1, 0, 0]);
         assert_eq!(view["troubled"], json!([{ "topic": "orders", "isOffline": true }]));
@@ -204,6 +210,15 @@ mod tests {
         assert_eq!((second["id"].as_i64(), second["state"].as_str()), (Some(2), Some("up")));
         assert_eq!((second["leaders"].as_i64(), second["behind"].as_i64()), (Some(1), Some(1)));
         assert_eq!(second["raft"], "bL");
+    }
+
+    #[test]
+    fn stale_metadata_shows_no_other_node_as_up_or_as_the_controller() {
+        let mut image = image(&[("orders", &[[1, 2, 3]])]);
+        image.controller = Some((BrokerId(3), 1));
+        let view = describe(&image, BrokerId(1), false);
+        assert_eq!([0, 1, 2].map(|index| &view["brokers"][index]["state"]), ["up", "unknown", "unknown"]);
+        assert_eq!(view["controller"], Value::Null);
     }
 
     #[test]

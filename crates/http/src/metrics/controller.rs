@@ -1,5 +1,5 @@
 use raftsman_controller::{ClusterMeasures, ControllerMeasures};
-use raftsman_metadata::SlowResource;
+use raftsman_metadata::{DemotionCause, SlowResource};
 
 use super::page::Page;
 use super::table::*;
@@ -12,7 +12,14 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
     let cluster = if health.is_active { controller.cluster.clone() } else { ClusterMeasures::default() };
     page.value(&ACTIVE_BROKERS, cluster.active_brokers);
     page.value(&FENCED_BROKERS, cluster.fenced_brokers);
-    for (broker, slowness) in &cluster.demotions {
+    page.value(&BROKEN_LINKS, cluster.broken_links);
+    for (broker, cause) in &cluster.demotions {
+        for name in DemotionCause::NAMES {
+            page.sample(&DEMOTED, [broker.0.into(), name.into()], u8::from(cause.is_some_and(|it| it.name() == name)));
+        }
+    }
+    for (broker, cause) in &cluster.demotions {
+        let slowness = cause.and_then(DemotionCause::slowness);
         for (resource, name) in [(SlowResource::Disk, "disk"), (SlowResource::Cpu, "cpu")] {
             let delay_ms = slowness.filter(|it| it.resource == resource).map_or(0, |it| it.delay_ms);
             page.sample(&DEMOTION_DELAY, [broker.0.into(), name.into()], f64::from(delay_ms) / 1000.0);

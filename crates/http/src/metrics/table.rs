@@ -355,6 +355,11 @@ metrics! {
             "Registered, unfenced brokers. 0 on standby controllers.";
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
             "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
+        BROKEN_LINKS = Gauge "raftsman_broken_broker_links" []
+            "Broken links between unfenced brokers, counting each direction. 0 on standby controllers.";
+        DEMOTED = Gauge "raftsman_broker_demoted" ["broker", "cause"]
+            "1 if the broker is demoted for this cause: `disk`, `cpu`, `unreachable`, `full`, `flapping` or \
+             `maintenance`. Only the active controller reports it.";
         DEMOTION_DELAY = Gauge "raftsman_broker_demotion_delay_seconds" ["broker", "resource"]
             "The flush time (`disk`) or scheduling delay (`cpu`) for which a broker is demoted, or 0 if it is not. \
              Only the active controller reports it.";

@@ -1,8 +1,9 @@
-//! Brokers that are demoted because they are much slower than the others.
+//! Brokers that are demoted because they cannot serve well, and broken links between brokers.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerEpoch, BrokerId};
 
 use crate::{MetadataImage, PartitionImage, TopicImage};
 
@@ -37,11 +38,78 @@ impl fmt::Display for Slowness {
     }
 }
 
-/// The demotion of a slow broker. A demoted broker keeps replicating, but leads only partitions that no other broker
-/// can lead. The demotion ends at the latest when the broker's registration ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DemotionCause {
+    Slow(Slowness),
+    /// The broker has the most broken links.
+    Unreachable,
+    DiskFull,
+    /// The broker was fenced repeatedly without a restart.
+    Flapping,
+    /// An operator has demoted the node, which need not be a broker. Only an operator ends this demotion.
+    Maintenance,
+}
+
+impl DemotionCause {
+    /// All values of [`name`](Self::name).
+    pub const NAMES: [&str; 6] = ["disk", "cpu", "unreachable", "full", "flapping", "maintenance"];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Slow(Slowness { resource: SlowResource::Disk, .. }) => "disk",
+            Self::Slow(Slowness { resource: SlowResource::Cpu, .. }) => "cpu",
+            Self::Unreachable => "unreachable",
+            Self::DiskFull => "full",
+            Self::Flapping => "flapping",
+            Self::Maintenance => "maintenance",
+        }
+    }
+
+    pub fn slowness(self) -> Option<Slowness> {
+        if let Self::Slow(slowness) = self { Some(slowness) } else { None }
+    }
+}
+
+impl fmt::Display for DemotionCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Slow(slowness) => slowness.fmt(f),
+            Self::Unreachable => f.write_str("connections between it and other brokers failed"),
+            Self::DiskFull => f.write_str("its disk ran out of space"),
+            Self::Flapping => f.write_str("it was fenced repeatedly"),
+            Self::Maintenance => f.write_str("it is in maintenance"),
+        }
+    }
+}
+
+/// Broker `from` cannot keep a connection to broker `to`, and so cannot replicate the partitions that `to` leads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BrokenLink {
+    pub from: BrokerId,
+    pub to: BrokerId,
+}
+
+impl fmt::Display for BrokenLink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "broker {} cannot reach broker {}", self.from, self.to)
+    }
+}
+
+/// What a broker's heartbeat says about its ability to serve. A peer is in neither map while a connection to it is
+/// being established.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BrokerCondition {
+    pub has_full_disk: bool,
+    /// The peers to which the broker is connected, or `None` if its release does not report them.
+    pub reached: Option<BTreeMap<BrokerId, BrokerEpoch>>,
+    pub unreachable: BTreeMap<BrokerId, BrokerEpoch>,
+}
+
+/// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. Except for maintenance,
+/// the demotion ends at the latest when the broker's registration ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Demotion {
-    pub slowness: Slowness,
+    pub cause: DemotionCause,
     /// How long the broker has to work normally before the demotion ends.
     pub quiet_period_ms: u32,
     /// Whether the demoted broker may temporarily stay in its partitions' ISRs. Set while another broker is about to
@@ -49,7 +117,21 @@ pub struct Demotion {
     pub stays_in_sync: bool,
 }
 
+impl Demotion {
+    pub const MAINTENANCE: Demotion =
+        Demotion { cause: DemotionCause::Maintenance, quiet_period_ms: 0, stays_in_sync: true };
+}
+
 impl MetadataImage {
+    pub fn is_in_maintenance(&self, id: BrokerId) -> bool {
+        self.demotions.get(&id).is_some_and(|demotion| demotion.cause == DemotionCause::Maintenance)
+    }
+
+    /// The broken links between unfenced brokers.
+    pub fn broken_links(&self) -> impl Iterator<Item = BrokenLink> + '_ {
+        self.recorded_broken_links.iter().copied().filter(|link| self.is_active(link.from) && self.is_active(link.to))
+    }
+
     pub fn is_demoted(&self, id: BrokerId) -> bool {
         self.demotions.contains_key(&id)
     }
@@ -66,7 +148,11 @@ impl MetadataImage {
         if self.demotions.get(&id).is_none_or(|demotion| demotion.stays_in_sync) {
             return false;
         }
-        let others = || partition.isr.iter().copied().filter(|other| *other != id && self.is_active(*other));
+        let leader = partition.leader.filter(|leader| *leader != id);
+        let is_cut_off = |from| leader.is_some_and(|to| self.recorded_broken_links.contains(&BrokenLink { from, to }));
+        let others = || {
+            partition.isr.iter().copied().filter(|other| *other != id && self.is_active(*other) && !is_cut_off(*other))
+        };
         let holds_up_reassignment = partition.is_moving()
             && partition.adding_replicas.iter().all(|other| *other == id || partition.isr.contains(other));
         let rack = |id: BrokerId| self.broker(id).and_then(|broker| broker.rack.as_deref());

@@ -16,7 +16,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, Uuid, Wal
 
 pub use broker::{BrokerRegistration, BrokerState, Generations, Listener};
 pub use deleted_topic::DeletedTopic;
-pub use demotion::{Demotion, SlowResource, Slowness};
+pub use demotion::{BrokenLink, BrokerCondition, Demotion, DemotionCause, SlowResource, Slowness};
 pub use history::{Activation, Ancestry, MetadataPosition};
 pub use link::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, MovedOffset, SourceProperties};
 pub use origin::KafkaOrigin;
@@ -55,6 +55,8 @@ pub struct MetadataImage {
     /// directory. A lower value reveals that the directory was restored from an older copy.
     pub generations: OrdMap<BrokerId, Arc<Generations>>,
     pub demotions: OrdMap<BrokerId, Demotion>,
+    /// May still name brokers that were fenced since. [`broken_links`](Self::broken_links) omits those.
+    pub recorded_broken_links: OrdSet<BrokenLink>,
     /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,

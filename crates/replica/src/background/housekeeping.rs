@@ -75,7 +75,9 @@ impl Housekeeping {
             send_stream.tick();
         }
         if !work.streams.is_empty() {
-            FetchStream::distribute_quota(work.streams, core.throttle.allowance(ThrottledSide::Follower, core.now()));
+            let is_paused = core.catch_up.is_paused(|| core.now());
+            let bytes = if is_paused { 0 } else { core.throttle.allowance(ThrottledSide::Follower, core.now()) };
+            FetchStream::distribute_quota(work.streams, bytes);
         }
         for leader in work.leaders {
             leader.tick();

@@ -28,10 +28,6 @@ impl AwaitedReplicas {
         }
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
-    }
-
     /// Returns how many of this broker's replicas have not rejoined their ISRs since startup, or `None` until the
     /// replicas are known. Replicas that cannot catch up (`is_hopeless`) are not counted. Once the count is zero, it
     /// stays zero.

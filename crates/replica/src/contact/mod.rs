@@ -1,3 +1,4 @@
+pub(crate) mod catch_up;
 pub(crate) mod deletion_guard;
 pub(crate) mod heartbeats;
 pub(crate) mod link;

@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_log::fs::FileSystem;
+use raftsman_metadata::StaticSettings;
+use raftsman_settings::node::BROKER_DEMOTION_THRESHOLD_MS;
 use raftsman_types::MonotonicTime;
 use tokio::sync::watch;
 
@@ -21,17 +23,21 @@ impl ReplicaManager {
     }
 
     /// Returns the duration of the longest flush since the last call, among the flushes that could delay acks.
+    /// Omits flushes that catching up may have lengthened, unless this broker is already demoted as slow: such a
+    /// broker may never stop catching up.
     pub fn take_longest_flush(&self) -> Option<Duration> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
-        online.filter_map(|directory| directory.disk.take_longest_flush()).max()
+        let longest = online.filter_map(|directory| directory.disk.take_longest_flush()).max()?;
+        let core = self.core();
+        let image = core.image();
+        let default_ms = || BROKER_DEMOTION_THRESHOLD_MS.value_in(&StaticSettings::new());
+        let threshold_ms = image.cluster_setting(BROKER_DEMOTION_THRESHOLD_MS).or_else(default_ms);
+        let is_slow = threshold_ms.is_some_and(|ms| longest.as_millis() >= u128::from(ms.unsigned_abs()));
+        (self.is_demoted_as_slow() || core.catch_up.on_flush(core.now(), is_slow)).then_some(longest)
     }
 
-    /// Whether the controller may compare this broker's latency with that of other brokers, to detect a slow broker.
-    /// Returns false while the broker catches up after startup, because catching up slows its flushes. The controller
-    /// might then demote the broker as slow, which would keep it from becoming ready.
-    pub fn is_comparable(&self) -> bool {
-        let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
-        self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
+    pub(super) fn is_demoted_as_slow(&self) -> bool {
+        self.core().image().demotions.get(&self.core().me()).is_some_and(|it| it.cause.slowness().is_some())
     }
 
     /// Whether the disk of an online log directory has stopped responding. This broker's replicas then delay every

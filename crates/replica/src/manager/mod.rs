@@ -5,6 +5,7 @@ mod measuring;
 mod mirrors;
 pub(crate) mod moving;
 mod offsets;
+mod peers;
 mod reports;
 mod transactions;
 pub(crate) mod verifying;
@@ -145,8 +146,17 @@ impl ReplicaManager {
 
     /// Returns how many replicas have not been in sync since this broker started; `None` until it knows its replicas.
     /// Replicas on a failed or full disk are excluded, because they cannot catch up.
+    /// So are those that have caught up, but stay out of the ISR because this broker is slow.
     pub fn catching_up(&self) -> Option<usize> {
+        let core = self.core();
+        let image = core.image();
+        let is_kept_out = self.is_demoted_as_slow() && !core.catch_up.is_running(core.now());
+        let is_spare = |at: TopicIdPartition| {
+            let known = image.topic(at.topic_id).zip(image.partition(at));
+            known.is_some_and(|(topic, state)| image.is_spare(topic, state, core.me()))
+        };
         self.inner.awaited.count(|at| match self.inner.partitions.read().get(at) {
+            Some(_) if is_kept_out && is_spare(*at) => true,
             Some(replica) => replica.directory().is_offline() || replica.directory().is_full(),
             None => self.offline_directories() > 0 || !self.full_directories().is_empty(),
         })
@@ -387,10 +397,14 @@ impl ReplicaManager {
 impl Replicas {
     /// Returns the replication stream to a partition's leader. Creates the stream if it does not exist yet.
     pub fn stream(&self, leader: BrokerId, at: TopicIdPartition) -> Arc<FetchStream> {
-        let index = stream_of(at, stream_count(&self.core.image(), &self.core.config));
+        self.numbered_stream(leader, stream_of(at, stream_count(&self.core.image(), &self.core.config)))
+    }
+
+    pub fn numbered_stream(&self, leader: BrokerId, index: usize) -> Arc<FetchStream> {
         let mut streams = self.streams.lock();
         let stream = streams.entry((leader, index)).or_insert_with(|| {
-            let stream = FetchStream::new(&self.core, leader);
+            let stream = FetchStream::new(&self.core, leader, index == 0);
+            stream.watch(self.core.watched_epoch(leader));
             self.drivers.start_fetch_stream(&self.core, &stream);
             stream
         });

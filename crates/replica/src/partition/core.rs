@@ -7,6 +7,7 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
 
 use crate::activity::Activity;
+use crate::contact::catch_up::CatchUp;
 use crate::contact::heartbeats::{Contact, HeartbeatOutcome};
 use crate::contact::link::ControllerLink;
 use crate::corruption::Findings;
@@ -38,6 +39,7 @@ pub(crate) struct Core {
     pub throttle: Throttle,
     pub scrubber: Scrubber,
     pub contact: Contact,
+    pub catch_up: CatchUp,
     pub followers: FollowerStreams<Core>,
     pub credit: Arc<CreditBudget>,
     pub metrics: ReplicaMetrics,
@@ -70,6 +72,7 @@ impl Core {
             throttle: Throttle::default(),
             scrubber: Scrubber::default(),
             contact,
+            catch_up: CatchUp::default(),
             followers: FollowerStreams::new(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
@@ -184,6 +187,12 @@ impl Core {
         let now = self.now();
         let is_expected = !image.is_active(broker) || !image.is_active(self.me());
         self.incidents.connection_lost(now, broker, cause, is_expected, self.contact.is_live(now));
+    }
+
+    /// The epoch of `peer`, if a connection to it should work: neither it nor this broker is fenced or stopping.
+    pub fn watched_epoch(&self, peer: BrokerId) -> Option<BrokerEpoch> {
+        let image = self.image();
+        image.broker_epoch(peer).filter(|_| image.is_active(peer) && image.is_active(self.me()))
     }
 
     pub fn connection_opened(&self, broker: BrokerId) {

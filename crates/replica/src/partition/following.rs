@@ -90,6 +90,9 @@ impl Partition {
             return false;
         }
         self.core.metrics.replicated_in.add(data.records.len() as u64);
+        if data.previous_offset < data.high_watermark {
+            self.core.catch_up.on_copied(self.core.now());
+        }
         state.leaders_replicated_offset = data.replicated_offset;
         let event = FollowerEvent::Data {
             subscription: data.subscription,

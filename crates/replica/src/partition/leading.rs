@@ -64,8 +64,11 @@ impl Partition {
             self.directory().fail(&self.core, &error);
             return;
         }
-        let settings =
-            LeaderSettings { replica_lag_time_max: self.core.config.replica_lag_time_max, ..Default::default() };
+        let settings = LeaderSettings {
+            replica_lag_time_max: self.core.config.replica_lag_time_max,
+            follower_silence: 2 * self.core.config.session_timeout,
+            ..Default::default()
+        };
         let position = state.position();
         let high_watermark = state.high_watermark;
         let mut effects = Vec::new();

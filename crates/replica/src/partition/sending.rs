@@ -29,6 +29,16 @@ impl StreamedReplica for Partition {
 
     fn is_throttled_follower(&self) -> bool {
         let me = self.core.me();
+        if self.core.catch_up.is_paused(|| self.core.now()) {
+            let image = self.core.image();
+            let known = image.topic(self.at.topic_id).zip(image.partition(self.at));
+            // A partition that rejects writes until this replica has caught up does not pause.
+            if known.is_some_and(|(topic, it)| {
+                !it.isr.contains(&me) && it.isr.len() >= image.min_insync_replicas(topic, it)
+            }) {
+                return true;
+            }
+        }
         self.core.throttle.is_set(ThrottledSide::Follower)
             && self.settings.read().throttled_followers.contains(self.at.partition, me)
             && self.core.image().partition(self.at).is_some_and(|state| !state.isr.contains(&me))

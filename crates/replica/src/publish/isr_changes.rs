@@ -44,6 +44,7 @@ impl ReplicaManager {
     fn cause_at_leader(&self, at: TopicIdPartition, broker: BrokerId) -> &'static str {
         match self.partition(at).and_then(|partition| partition.follower_trouble(broker)) {
             Some(FollowerTrouble::DiskFull) => "its disk is full",
+            Some(FollowerTrouble::CutOff) => "its connection to this broker is broken",
             Some(FollowerTrouble::Lags) => "it has not caught up for replica.lag.time.max.ms",
             None => TAKEN_OUT,
         }

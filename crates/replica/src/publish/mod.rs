@@ -73,7 +73,9 @@ impl ReplicaManager {
         self.inner.core.set_image(image);
         publishing.shared.update(delta, me);
         self.report_isr_changes(delta, &before, image);
-        self.update_leader_addresses(delta, image);
+        if !delta.brokers.is_empty() {
+            self.update_streams(image);
+        }
         self.delete_with_topics(delta, image);
         let mut affected: BTreeSet<TopicIdPartition> = delta.partitions.iter().map(|change| change.at).collect();
         affected.extend(&delta.remote_logs);
@@ -122,13 +124,17 @@ impl ReplicaManager {
         }
     }
 
-    fn update_leader_addresses(&self, delta: &MetadataDelta, image: &MetadataImage) {
-        let streams = self.inner.streams.lock();
-        for broker in &delta.brokers {
-            let Some(address) = address_of(image, *broker) else { continue };
-            for (_, stream) in streams.range((*broker, 0)..=(*broker, usize::MAX)) {
-                stream.set_address(address.clone());
+    /// Opens a stream to each unfenced broker, and updates the addresses and broker epochs of all streams.
+    fn update_streams(&self, image: &MetadataImage) {
+        let core = &self.inner.core;
+        for peer in image.brokers.keys().filter(|id| **id != core.me() && image.is_active(**id)) {
+            self.inner.numbered_stream(*peer, 0);
+        }
+        for stream in self.inner.streams.lock().values() {
+            if let Some(address) = address_of(image, stream.leader) {
+                stream.set_address(address);
             }
+            stream.watch(core.watched_epoch(stream.leader));
         }
     }
 

@@ -1,4 +1,4 @@
-//! Keeps a stream open to each leader that this broker follows.
+//! Keeps a stream open to each other broker.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ enum StreamEnd {
     Broken(String),
 }
 
-/// Keeps the stream connected while any partition replicates over it.
+/// Keeps the stream connected while it is needed.
 pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
     let timeouts = StreamTimeouts::of_session(core.config.session_timeout);
     let policy = Backoff { initial: FIRST_BACKOFF, max: timeouts.max_backoff };
@@ -66,7 +66,9 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
             StreamEnd::Broken(reason) => {
                 if was_connected || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
                     core.connection_lost(stream.leader, &reason);
-                    core.link.report_unreachable(stream.leader);
+                    if stream.has_partitions() {
+                        core.link.report_unreachable(stream.leader);
+                    }
                     reported = Some(Instant::now());
                 }
             }

@@ -117,7 +117,7 @@ impl FollowerConnection {
 
     /// Tells all partitions that the connection is over.
     pub fn on_end(self) {
-        for partition in self.stream.disconnected() {
+        for partition in self.stream.disconnected(self.generation) {
             partition.on_stream_event(&self.stream, FollowerEvent::Disconnected);
         }
     }

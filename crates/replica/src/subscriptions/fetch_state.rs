@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use raftsman_replication::Allowances;
+use raftsman_replication::{Allowances, PeerLink};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, MonotonicTime, TopicIdPartition};
 
 /// The maximum number of new subscriptions in one frame. The rest wait for the next frame.
 const MAX_PER_FRAME: usize = 1000;
@@ -22,6 +22,11 @@ pub(super) struct FetchStreamState<R> {
     /// All partitions that follow this leader.
     pub partitions: BTreeMap<TopicIdPartition, Arc<R>>,
     pub connected: bool,
+    pub link: PeerLink,
+    /// The leader's broker epoch, while both brokers are unfenced. Failures say nothing about the link otherwise.
+    pub watched_epoch: Option<BrokerEpoch>,
+    /// Whether the stream stays connected without partitions, so that the state of the link is always known.
+    pub is_permanent: bool,
     /// Identifies the current connection. Incrementing it tells that connection to close.
     pub generation: u64,
     pub next_subscription: u32,
@@ -53,6 +58,9 @@ impl<R> Default for FetchStreamState<R> {
             address: None,
             partitions: BTreeMap::new(),
             connected: false,
+            link: PeerLink::default(),
+            watched_epoch: None,
+            is_permanent: false,
             generation: 0,
             next_subscription: 0,
             by_subscription: HashMap::new(),
@@ -74,6 +82,10 @@ impl<R> Default for FetchStreamState<R> {
 }
 
 impl<R> FetchStreamState<R> {
+    pub fn is_needed(&self) -> bool {
+        !self.stopped && (!self.partitions.is_empty() || (self.is_permanent && self.watched_epoch.is_some()))
+    }
+
     /// Takes the next frame. Returns `None` if no messages are queued and the credit to return is below `credit_due`.
     pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };

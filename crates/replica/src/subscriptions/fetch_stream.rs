@@ -5,8 +5,9 @@ use std::task::{Context, Poll};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use raftsman_metadata::ThrottledSide;
+use raftsman_replication::Reachability;
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::sync::Notify;
 
 use super::fetch_state::{FetchStreamState, LeaderAddress};
@@ -28,11 +29,11 @@ pub(crate) struct FetchStream<O: StreamOwner> {
 }
 
 impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
-    pub fn new(owner: &Arc<O>, leader: BrokerId) -> Arc<Self> {
+    pub fn new(owner: &Arc<O>, leader: BrokerId, is_permanent: bool) -> Arc<Self> {
         Arc::new(FetchStream {
             leader,
             owner: Arc::clone(owner),
-            state: Mutex::default(),
+            state: Mutex::new(FetchStreamState { is_permanent, ..FetchStreamState::default() }),
             waker: AtomicWaker::new(),
             changed: Notify::new(),
             housekeeping_queued: AtomicBool::new(false),
@@ -47,6 +48,34 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
             drop(state);
             self.changed.notify_one();
         }
+    }
+
+    /// Sets the leader's broker epoch, or `None` while either broker is fenced or stopping.
+    pub fn watch(&self, epoch: Option<BrokerEpoch>) {
+        let mut state = self.state.lock();
+        if std::mem::replace(&mut state.watched_epoch, epoch) != epoch {
+            state.link.forget_failures();
+            drop(state);
+            self.changed.notify_one();
+        }
+    }
+
+    pub fn forget_failures(&self) {
+        self.state.lock().link.forget_failures();
+    }
+
+    /// Returns the leader's broker epoch and the state of the link, unless the stream has no reason to be connected.
+    pub fn reachability(&self, now: MonotonicTime) -> Option<(BrokerEpoch, Reachability)> {
+        let mut state = self.state.lock();
+        if !state.is_needed() {
+            state.link.forget_failures();
+            return None;
+        }
+        Some((state.watched_epoch?, state.link.reachability(now, self.owner.config().session_timeout)))
+    }
+
+    pub fn has_partitions(&self) -> bool {
+        !self.state.lock().partitions.is_empty()
     }
 
     /// Closes the current connection, so that the next one announces the new broker epoch. Call it after each
@@ -292,7 +321,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
     /// The address to connect to, if a connection is needed.
     pub fn needed_address(&self) -> Option<LeaderAddress> {
         let state = self.state.lock();
-        if state.stopped || state.partitions.is_empty() { None } else { state.address.clone() }
+        state.address.clone().filter(|_| state.is_needed())
     }
 
     /// Starts a connection and returns its generation, which identifies the connection. `hello` builds the first
@@ -311,12 +340,18 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
     pub fn connected(&self) -> Vec<Arc<O::Replica>> {
         let mut state = self.state.lock();
         state.connected = true;
+        state.link.on_connected(self.owner.now());
         state.partitions.values().cloned().collect()
     }
 
     /// Marks the connection as closed. Returns the partitions that the caller has to notify of the disconnect.
-    pub fn disconnected(&self) -> Vec<Arc<O::Replica>> {
+    pub fn disconnected(&self, generation: u64) -> Vec<Arc<O::Replica>> {
         let mut state = self.state.lock();
+        if state.generation == generation {
+            state.link.on_failure(self.owner.now(), self.owner.config().session_timeout);
+        } else {
+            state.link.on_closed();
+        }
         state.forget_connection();
         state.generation += 1;
         let partitions = state.partitions.values().cloned().collect();

@@ -110,7 +110,7 @@ fn use_allowance(stream: &Arc<FetchStream<Broker>>) -> usize {
 #[test]
 fn streams_use_a_small_quota_in_turns_and_share_a_large_one() {
     let broker = broker();
-    let streams = [2, 2, 3].map(|leader| FetchStream::new(&broker, BrokerId(leader)));
+    let streams = [2, 2, 3].map(|leader| FetchStream::new(&broker, BrokerId(leader), false));
     for stream in &streams {
         stream.subscribe(&Arc::new(EndlessBacklog), LeaderEpoch(0), (0, LeaderEpoch(0), 0), 0, None);
     }
@@ -141,7 +141,7 @@ fn an_append_restores_the_catch_up_limit_on_all_streams_of_that_follower() {
 
 #[test]
 fn a_stream_that_is_stopped_during_its_backoff_keeps_no_connection() {
-    let stream = FetchStream::new(&broker(), BrokerId(2));
+    let stream = FetchStream::new(&broker(), BrokerId(2), false);
     stream.stop();
     assert!(stream.is_superseded(stream.begin(pb::Hello::default)));
 }

@@ -28,6 +28,8 @@ const UNKNOWN_START: Offset = -1;
 pub struct LeaderSettings {
     /// How long an in-sync follower may stay behind the log end (`replica.lag.time.max.ms`).
     pub replica_lag_time_max: Duration,
+    /// How long records may wait for a follower whose stream has broken, if the ISR can spare the follower.
+    pub follower_silence: Duration,
     /// How long to wait before an ISR change is proposed again.
     pub isr_retry: Duration,
     /// How long the controller may still apply an AlterPartition request that got no response.
@@ -38,6 +40,7 @@ impl Default for LeaderSettings {
     fn default() -> LeaderSettings {
         LeaderSettings {
             replica_lag_time_max: Duration::from_secs(30),
+            follower_silence: Duration::from_secs(2),
             isr_retry: Duration::from_millis(200),
             isr_request_lifetime: Duration::from_secs(10),
         }
@@ -193,6 +196,7 @@ impl Leader {
             }
             LeaderEvent::Unsubscribed { key } => self.end_subscription(now, key, |_| None, effects),
             LeaderEvent::StreamBroken { key, probed } => {
+                self.replicas.iter_mut().filter(|r| r.key == Some(key)).for_each(|r| r.has_lost_stream = true);
                 // A response to a probe confirms that this broker is still the leader. Keep the time of the follower's
                 // last confirmation, because only the stream has broken and the follower may reconnect in a moment.
                 self.end_subscription(now, key, |before| probed.max(before), effects);
@@ -338,7 +342,7 @@ impl Leader {
     }
 
     /// Ends a subscription. The follower's acked offsets stay valid, because its log still has those records. The
-    /// follower stays in the ISR until it lags or is fenced. `probed` computes the new value of
+    /// follower stays in the ISR until it lags, is cut off or is fenced. `probed` computes the new value of
     /// `ReplicaProgress::probed_before` from the old value.
     fn end_subscription(
         &mut self,

@@ -26,6 +26,10 @@ pub(super) struct ReplicaProgress {
     acked: Option<AckedOffsets>,
     /// When the replica's acknowledged offset last reached the leader's log end offset.
     last_caught_up: Option<MonotonicTime>,
+    /// The replica's stored offset, and when that offset last changed or was at the leader's log end.
+    last_progress: Option<(Offset, MonotonicTime)>,
+    /// Whether a stream has broken since the replica's last progress. Reconnecting is not progress.
+    pub has_lost_stream: bool,
     mark: Option<LogEndMark>,
     /// How long the replica took to reach the previous `LogEndMark`.
     last_span: Option<Duration>,
@@ -85,6 +89,8 @@ impl ReplicaProgress {
             probed_before: None,
             acked: None,
             last_caught_up: None,
+            last_progress: None,
+            has_lost_stream: false,
             mark: None,
             last_span: None,
             joins_until: None,
@@ -166,6 +172,10 @@ impl ReplicaProgress {
     /// behind is not mistaken for a stalled follower.
     pub fn observe(&mut self, durability: Durability, leader_end: Offset, now: MonotonicTime) {
         let Some(offset) = self.stored_offset(durability) else { return };
+        if offset >= leader_end || self.last_progress.is_none_or(|(before, _)| offset != before) {
+            self.last_progress = Some((offset, now));
+            self.has_lost_stream &= self.key.is_none();
+        }
         if offset >= leader_end {
             self.last_caught_up = Some(now);
             self.mark = None;
@@ -201,6 +211,11 @@ impl ReplicaProgress {
     /// uses a shorter deadline, because Kafka's rule stalls acks=all requests while a restarted broker catches up.
     pub fn is_about_to_join(&self, now: MonotonicTime) -> bool {
         self.joins_until.is_some_and(|until| now <= until)
+    }
+
+    /// Whether records have waited for `limit` without any progress of the replica.
+    pub fn is_stalled(&self, now: MonotonicTime, limit: Duration) -> bool {
+        self.last_progress.is_none_or(|(_, at)| now.since(at) >= limit)
     }
 
     /// Whether the replica was caught up at most `lag` ago.

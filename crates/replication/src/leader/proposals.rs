@@ -8,6 +8,8 @@ use super::{IsrProposal, IsrResponse, Leader, LeaderEffect};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FollowerTrouble {
     DiskFull,
+    /// The follower's stream has broken, and records have waited for `LeaderSettings::follower_silence`.
+    CutOff,
     /// The follower has not caught up for `replica.lag.time.max.ms`.
     Lags,
 }
@@ -102,13 +104,31 @@ impl Leader {
         let lag = self.settings.replica_lag_time_max;
         let is_fit = |r: &ReplicaProgress| r.eligible && !r.disk_full && r.is_caught_up(now, lag);
         let stays = |id: &BrokerId| *id == self.me || self.replicas.iter().any(|r| r.broker == *id && is_fit(r));
-        let staying: Vec<BrokerId> = self.isr.committed().iter().copied().filter(stays).collect();
+        let mut staying: Vec<BrokerId> = self.isr.committed().iter().copied().filter(stays).collect();
+        self.remove_cut_off(now, &mut staying);
         if staying.len() < self.isr.committed().len() {
             self.send(staying, effects);
         }
     }
 
-    /// Returns why the follower should be out of the ISR: a full disk or lag. `None` if neither applies.
+    /// Removes the followers that are cut off from `isr`, if at least one follower and `min.insync.replicas` replicas
+    /// still work. Otherwise the fault may be this leader's, and the controller needs in-sync followers to replace it.
+    fn remove_cut_off(&self, now: MonotonicTime, isr: &mut Vec<BrokerId>) {
+        let works = |r: &&ReplicaProgress| {
+            isr.contains(&r.broker) && !r.has_lost_stream && !r.is_stalled(now, self.settings.follower_silence / 2)
+        };
+        if 1 + self.replicas.iter().filter(works).count() >= self.required_in_sync().max(2) {
+            isr.retain(|id| !self.replicas.iter().any(|r| r.broker == *id && self.is_cut_off(r, now)));
+        }
+    }
+
+    fn is_cut_off(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
+        replica.has_lost_stream
+            && replica.stored_offset(self.durability).is_some_and(|offset| offset < self.log.end)
+            && replica.is_stalled(now, self.settings.follower_silence)
+    }
+
+    /// Returns why the follower should be out of the ISR, if this leader knows a reason.
     pub fn follower_trouble(&self, broker: BrokerId, now: MonotonicTime) -> Option<FollowerTrouble> {
         let replica = self.replicas.iter().find(|r| r.broker == broker)?;
         if replica.disk_full {
@@ -116,7 +136,7 @@ impl Leader {
         }
         let is_behind = replica.stored_offset(self.durability).is_none_or(|offset| offset < self.log.end);
         let lags = is_behind && !replica.is_caught_up(now, self.settings.replica_lag_time_max);
-        lags.then_some(FollowerTrouble::Lags)
+        lags.then_some(FollowerTrouble::Lags).or(self.is_cut_off(replica, now).then_some(FollowerTrouble::CutOff))
     }
 
     pub(super) fn on_isr_response(

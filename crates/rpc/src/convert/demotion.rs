@@ -1,28 +1,75 @@
-use raftsman_metadata::{Demotion, MetadataRecord, SlowResource, Slowness};
-use raftsman_types::BrokerId;
+use raftsman_metadata::{BrokenLink, BrokerCondition, Demotion, DemotionCause, MetadataRecord, SlowResource, Slowness};
+use raftsman_types::{BrokerEpoch, BrokerId, CollectMap};
 
-use crate::metadata as pb;
+use super::ConvertError;
 use crate::metadata::record::Record as Kind;
+use crate::{controller, metadata as pb};
 
 pub(super) fn set_demotion_to_pb(broker: BrokerId, demotion: Option<Demotion>) -> Kind {
-    let demotion = demotion.map(|Demotion { slowness, quiet_period_ms, stays_in_sync }| pb::Demotion {
-        is_cpu_slow: slowness.resource == SlowResource::Cpu,
-        delay_ms: slowness.delay_ms,
-        peer_delay_ms: slowness.peer_delay_ms,
+    let demotion = demotion.map(|Demotion { cause, quiet_period_ms, stays_in_sync }| pb::Demotion {
+        is_cpu_slow: cause.slowness().is_some_and(|it| it.resource == SlowResource::Cpu),
+        delay_ms: cause.slowness().map_or(0, |it| it.delay_ms),
+        peer_delay_ms: cause.slowness().map_or(0, |it| it.peer_delay_ms),
         quiet_period_ms,
         stays_in_sync,
+        cause: i32::from(match cause {
+            DemotionCause::Slow(_) => pb::DemotionCause::Slow,
+            DemotionCause::Unreachable => pb::DemotionCause::Unreachable,
+            DemotionCause::DiskFull => pb::DemotionCause::DiskFull,
+            DemotionCause::Flapping => pb::DemotionCause::Flapping,
+            DemotionCause::Maintenance => pb::DemotionCause::Maintenance,
+        }),
     });
     Kind::SetDemotion(pb::SetDemotion { broker: broker.0, demotion })
 }
 
-pub(super) fn set_demotion_from_pb(record: &pb::SetDemotion) -> MetadataRecord {
-    let demotion = record.demotion.as_ref().map(|demotion| {
-        let resource = if demotion.is_cpu_slow { SlowResource::Cpu } else { SlowResource::Disk };
-        Demotion {
-            slowness: Slowness { resource, delay_ms: demotion.delay_ms, peer_delay_ms: demotion.peer_delay_ms },
-            quiet_period_ms: demotion.quiet_period_ms,
-            stays_in_sync: demotion.stays_in_sync,
+pub(super) fn set_demotion_from_pb(record: &pb::SetDemotion) -> Result<MetadataRecord, ConvertError> {
+    let demotion = record.demotion.as_ref().map(demotion_from_pb).transpose()?;
+    Ok(MetadataRecord::SetDemotion { broker: BrokerId(record.broker), demotion })
+}
+
+fn demotion_from_pb(demotion: &pb::Demotion) -> Result<Demotion, ConvertError> {
+    let &pb::Demotion { is_cpu_slow, delay_ms, peer_delay_ms, quiet_period_ms, stays_in_sync, cause } = demotion;
+    let resource = if is_cpu_slow { SlowResource::Cpu } else { SlowResource::Disk };
+    let cause = match pb::DemotionCause::try_from(cause) {
+        Ok(pb::DemotionCause::Slow) => DemotionCause::Slow(Slowness { resource, delay_ms, peer_delay_ms }),
+        Ok(pb::DemotionCause::Unreachable) => DemotionCause::Unreachable,
+        Ok(pb::DemotionCause::DiskFull) => DemotionCause::DiskFull,
+        Ok(pb::DemotionCause::Flapping) => DemotionCause::Flapping,
+        Ok(pb::DemotionCause::Maintenance) => DemotionCause::Maintenance,
+        Err(_) => return Err(ConvertError::OutOfRange { field: "cause", value: cause.into() }),
+    };
+    Ok(Demotion { cause, quiet_period_ms, stays_in_sync })
+}
+
+pub(super) fn broken_links_to_pb(links: &[BrokenLink]) -> Kind {
+    let links = links.iter().map(|link| pb::BrokenLink { from: link.from.0, to: link.to.0 }).collect();
+    Kind::SetBrokenLinks(pb::SetBrokenLinks { links })
+}
+
+pub(super) fn broken_links_from_pb(record: &pb::SetBrokenLinks) -> MetadataRecord {
+    let links = record.links.iter().map(|link| BrokenLink { from: BrokerId(link.from), to: BrokerId(link.to) });
+    MetadataRecord::SetBrokenLinks(links.collect())
+}
+
+impl From<&BrokerCondition> for controller::BrokerCondition {
+    fn from(condition: &BrokerCondition) -> Self {
+        let peer = |(id, epoch): (&BrokerId, &BrokerEpoch)| pb::BrokerReference { broker: id.0, broker_epoch: epoch.0 };
+        controller::BrokerCondition {
+            has_full_disk: condition.has_full_disk,
+            reached: condition.reached.iter().flatten().map(peer).collect(),
+            unreachable: condition.unreachable.iter().map(peer).collect(),
         }
-    });
-    MetadataRecord::SetDemotion { broker: BrokerId(record.broker), demotion }
+    }
+}
+
+impl From<&controller::BrokerCondition> for BrokerCondition {
+    fn from(condition: &controller::BrokerCondition) -> Self {
+        let peer = |peer: &pb::BrokerReference| (BrokerId(peer.broker), BrokerEpoch(peer.broker_epoch));
+        BrokerCondition {
+            has_full_disk: condition.has_full_disk,
+            reached: Some(condition.reached.iter().map(peer).collect_map()),
+            unreachable: condition.unreachable.iter().map(peer).collect_map(),
+        }
+    }
 }

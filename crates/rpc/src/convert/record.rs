@@ -9,7 +9,7 @@ use super::deleted_topic::{
     holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, prefix_from_pb, prefix_to_pb, undeleted_from_pb,
     undeleted_to_pb,
 };
-use super::demotion::{set_demotion_from_pb, set_demotion_to_pb};
+use super::demotion::{broken_links_from_pb, broken_links_to_pb, set_demotion_from_pb, set_demotion_to_pb};
 use super::link::{
     deleted_mirror_from_pb, deleted_mirror_to_pb, link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb,
 };
@@ -103,6 +103,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::CreatePartition { topic_id, partition, state } => creation_to_pb(*topic_id, *partition, state),
         MetadataRecord::SetGenerations { broker, generations } => set_generations_to_pb(*broker, generations),
         MetadataRecord::SetDemotion { broker, demotion } => set_demotion_to_pb(*broker, *demotion),
+        MetadataRecord::SetBrokenLinks(links) => broken_links_to_pb(links),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
         MetadataRecord::SetScramCredential { user, mechanism, credential } => {
@@ -189,7 +190,8 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::DeleteTopic(r) => deletion_from_pb(r)?,
         Kind::CreatePartition(r) => creation_from_pb(r)?,
         Kind::SetGenerations(r) => set_generations_from_pb(r)?,
-        Kind::SetDemotion(r) => set_demotion_from_pb(r),
+        Kind::SetDemotion(r) => set_demotion_from_pb(r)?,
+        Kind::SetBrokenLinks(r) => broken_links_from_pb(r),
         Kind::CreateAcl(r) => acl_from_pb(r)?,
         Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },
         Kind::SetScramCredential(r) => scram_from_pb(r)?,

@@ -3,8 +3,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use prost::Message;
 use raftsman_metadata::{
-    Acl, BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataEntry, MetadataRecord,
-    Operation, PartitionChange, PartitionImage, RecoveryState, Resource,
+    Acl, BrokenLink, BrokerRegistration, BrokerState, ConfigResource, DemotionCause, Durability, Listener,
+    MetadataEntry, MetadataRecord, Operation, PartitionChange, PartitionImage, RecoveryState, Resource,
 };
 use raftsman_metadata::{Demotion, SlowResource, Slowness};
 use raftsman_types::{
@@ -180,10 +180,12 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
         MetadataRecord::ForgetTopic { topic_id },
         MetadataRecord::SetGenerations { broker: BrokerId(3), generations: Arc::new([(DirectoryId::LOST, 7)].into()) },
         MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: None },
+        MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: Some(Demotion::MAINTENANCE) },
+        MetadataRecord::SetBrokenLinks(vec![BrokenLink { from: BrokerId(1), to: BrokerId(2) }]),
         MetadataRecord::SetDemotion {
             broker: BrokerId(3),
             demotion: Some(Demotion {
-                slowness: Slowness { resource: SlowResource::Cpu, delay_ms: 300, peer_delay_ms: 2 },
+                cause: DemotionCause::Slow(Slowness { resource: SlowResource::Cpu, delay_ms: 300, peer_delay_ms: 2 }),
                 quiet_period_ms: 20_000,
                 stays_in_sync: true,
             }),

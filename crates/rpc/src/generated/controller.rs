@@ -99,6 +99,22 @@ pub struct BrokerHeartbeat {
     /// How late the timer for this heartbeat fired. Absent if no timer caused it, and from earlier versions.
     #[prost(uint32, optional, tag = "21")]
     pub scheduling_delay_ms: ::core::option::Option<u32>,
+    /// Absent from earlier versions.
+    #[prost(message, optional, tag = "22")]
+    pub condition: ::core::option::Option<BrokerCondition>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BrokerCondition {
+    #[prost(bool, tag = "1")]
+    pub has_full_disk: bool,
+    /// The unfenced brokers to which the sender is connected.
+    #[prost(message, repeated, tag = "2")]
+    pub reached: ::prost::alloc::vec::Vec<super::super::metadata::v1::BrokerReference>,
+    /// The unfenced brokers to which the sender's connections keep failing.
+    #[prost(message, repeated, tag = "3")]
+    pub unreachable: ::prost::alloc::vec::Vec<
+        super::super::metadata::v1::BrokerReference,
+    >,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct LogReport {

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 34"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 41, 34"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -87,6 +87,8 @@ pub mod record {
         SetGenerations(super::SetGenerations),
         #[prost(message, tag = "40")]
         SetDemotion(super::SetDemotion),
+        #[prost(message, tag = "41")]
+        SetBrokenLinks(super::SetBrokenLinks),
         #[prost(message, tag = "34")]
         SetDeletedMirror(super::SetDeletedMirror),
     }
@@ -217,6 +219,21 @@ pub struct Demotion {
     pub quiet_period_ms: u32,
     #[prost(bool, tag = "5")]
     pub stays_in_sync: bool,
+    /// The first three fields apply only to SLOW.
+    #[prost(enumeration = "DemotionCause", tag = "6")]
+    pub cause: i32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetBrokenLinks {
+    #[prost(message, repeated, tag = "1")]
+    pub links: ::prost::alloc::vec::Vec<BrokenLink>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BrokenLink {
+    #[prost(int32, tag = "1")]
+    pub from: i32,
+    #[prost(int32, tag = "2")]
+    pub to: i32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ControllerRegistration {
@@ -690,6 +707,41 @@ impl Durability {
         match value {
             "WRITTEN" => Some(Self::Written),
             "FLUSHED" => Some(Self::Flushed),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum DemotionCause {
+    Slow = 0,
+    Unreachable = 1,
+    DiskFull = 2,
+    Flapping = 3,
+    Maintenance = 4,
+}
+impl DemotionCause {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Slow => "SLOW",
+            Self::Unreachable => "UNREACHABLE",
+            Self::DiskFull => "DISK_FULL",
+            Self::Flapping => "FLAPPING",
+            Self::Maintenance => "MAINTENANCE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SLOW" => Some(Self::Slow),
+            "UNREACHABLE" => Some(Self::Unreachable),
+            "DISK_FULL" => Some(Self::DiskFull),
+            "FLAPPING" => Some(Self::Flapping),
+            "MAINTENANCE" => Some(Self::Maintenance),
             _ => None,
         }
     }

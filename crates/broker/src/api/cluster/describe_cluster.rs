@@ -25,13 +25,18 @@ pub async fn handle(
     }
     let image = ctx.state.metadata.load();
     let view = ClusterView::new(ctx, &image);
+    // Maintenance has its own field, because it is no fault, and because the node may not be a broker.
+    let in_maintenance = image.demotions.keys().filter(|id| image.is_in_maintenance(**id));
+    let cause = |id| image.demotions.get(&id).filter(|_| !image.is_in_maintenance(id)).map(|demotion| demotion.cause);
     let describe = |(broker, endpoint): (&BrokerRegistration, &Listener)| DescribeClusterBroker {
         broker_id: broker.id.0,
         host: Str::copy_from(&endpoint.host),
         port: i32::from(endpoint.port),
         rack: broker.rack.as_deref().map(Str::copy_from),
         is_fenced: !view.is_alive(broker.id),
-        demotion_reason: image.demotions.get(&broker.id).map(|demotion| demotion.slowness.to_string().into()),
+        demotion_reason: cause(broker.id).map(|cause| cause.to_string().into()),
+        demotion_cause: cause(broker.id).map(|cause| cause.name().into()),
+        unreachable_from: image.broken_links().filter(|link| link.to == broker.id).map(|link| link.from.0).collect(),
     };
     let mut brokers: Vec<DescribeClusterBroker> = view.brokers().map(describe).collect();
     if request.include_fenced_brokers {
@@ -43,6 +48,8 @@ pub async fn handle(
         cluster_id: Str::copy_from(image.cluster_id.as_deref().unwrap_or_default()),
         controller_id: view.controller().0,
         brokers,
+        is_stale: !ctx.state.replicas.is_in_contact(),
+        nodes_in_maintenance: in_maintenance.map(|id| id.0).collect(),
         cluster_authorized_operations: if operations { ctx.cluster_operations() } else { i32::MIN },
         ..Default::default()
     })

@@ -59,8 +59,8 @@ impl SessionObserver for Epochs {
         None
     }
 
-    fn is_comparable(&self) -> bool {
-        true
+    fn condition(&self) -> raftsman_metadata::BrokerCondition {
+        Default::default()
     }
 
     fn has_missing(&self) -> bool {

@@ -1,25 +1,41 @@
-//! Demotes slow brokers: moves their leaderships away, and removes them from ISRs that have enough other members.
+//! Demotes brokers that cannot serve well: moves their leaderships away, and removes them from ISRs that have enough
+//! other members.
 
-use raftsman_metadata::{Demotion, MetadataImage, MetadataRecord, PartitionImage, features};
+use raftsman_metadata::{
+    Demotion, DemotionCause, MetadataImage, MetadataRecord, PartitionImage, StaticSettings, TopicImage, features,
+};
+use raftsman_settings::node::BROKER_DEMOTION_ENABLE;
 use raftsman_types::BrokerId;
 
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
-use crate::decide::partitions::election::{Election, Target, partitions_where, without};
+use crate::decide::partitions::election::{Election, Target, partitions_where};
 use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
-/// Returns the reason why a slow broker cannot be demoted now, or `None` if it can be.
-pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static str> {
+/// Returns `broker.demotion.enable`. `file` holds the settings from this controller's server.properties.
+pub fn is_demotion_enabled(image: &MetadataImage, file: &StaticSettings) -> bool {
+    image.cluster_setting(BROKER_DEMOTION_ENABLE).or_else(|| BROKER_DEMOTION_ENABLE.value_in(file)) == Some(true)
+}
+
+/// Returns the reason why a broker cannot be demoted now, or `None` if it can be.
+pub fn why_not_demotable(image: &MetadataImage, id: BrokerId, cause: DemotionCause) -> Option<&'static str> {
+    if cause.slowness().is_none() && !features::has_demotion_causes(image) {
+        return Some("demotion for this cause needs raftsman.metadata.version=5");
+    }
     if !features::has_demotions(image) {
         return Some("demotion needs raftsman.metadata.version=4");
     }
     let rack = |id: BrokerId| image.broker(id).and_then(|broker| broker.rack.as_ref());
-    let mut others = image.demotions.keys().copied().filter(|other| *other != id && image.is_active(*other));
+    let mut others = image
+        .demotions
+        .keys()
+        .copied()
+        .filter(|other| *other != id && image.is_active(*other) && !image.is_in_maintenance(*other));
     others
         .any(|other| rack(id).is_none() || rack(other) != rack(id))
         .then_some("another broker is demoted, and only one broker or rack is demoted at a time")
 }
 
-/// Demotes a slow broker. The demotion is recorded before the broker is removed from ISRs. Otherwise a leader could see
+/// Demotes a broker. The demotion is recorded before the broker is removed from ISRs. Otherwise a leader could see
 /// the removal without the demotion, and add the broker back.
 pub(in crate::decide) fn demote(
     context: &DecisionContext<'_>,
@@ -30,13 +46,13 @@ pub(in crate::decide) fn demote(
     let id = broker.broker;
     check_sender(image, broker)?;
     let is_serving = image.is_active(id) && !(context.is_stopping)(id);
-    if !is_serving || image.is_demoted(id) || why_not_demotable(image, id).is_some() {
+    if !is_serving || image.is_demoted(id) || why_not_demotable(image, id, demotion.cause).is_some() {
         return Ok(Decision::unchanged(()));
     }
     let mut draft = Draft::new(image);
     let demotion = Demotion { stays_in_sync: is_other_stopping(context, id), ..demotion };
     draft.push(MetadataRecord::SetDemotion { broker: id, demotion: Some(demotion) });
-    move_off_demoted_broker(context, &mut draft, id);
+    relieve_partitions(context, &mut draft);
     Ok(draft.finish(()))
 }
 
@@ -44,55 +60,55 @@ pub(in crate::decide) fn demote(
 /// leaderships.
 pub(in crate::decide) fn restore(context: &DecisionContext<'_>, id: BrokerId) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    if context.image.is_demoted(id) {
+    if context.image.is_demoted(id) && !context.image.is_in_maintenance(id) {
         draft.push(MetadataRecord::SetDemotion { broker: id, demotion: None });
     }
     draft.finish(())
 }
 
 /// Continues to move leaderships and ISR memberships off the demoted brokers, because new partitions or larger ISRs may
-/// allow further moves. Also updates `stays_in_sync`, which depends on whether another broker is about to stop.
+/// allow further moves. Also updates `stays_in_sync`, which depends on whether another broker is about to stop, and
+/// records the broken links.
 pub(in crate::decide) fn enforce(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    for (id, before) in &context.image.demotions {
+    let broken = &context.reports.fitness().broken;
+    if features::has_demotion_causes(context.image) && !broken.iter().eq(&context.image.recorded_broken_links) {
+        draft.push(MetadataRecord::SetBrokenLinks(broken.iter().copied().collect()));
+    }
+    for (id, before) in context.image.demotions.iter().filter(|(_, it)| it.cause != DemotionCause::Maintenance) {
         let demotion = Demotion { stays_in_sync: is_other_stopping(context, *id), ..*before };
         if demotion != *before {
             draft.push(MetadataRecord::SetDemotion { broker: *id, demotion: Some(demotion) });
         }
-        move_off_demoted_broker(context, &mut draft, *id);
     }
+    relieve_partitions(context, &mut draft);
     draft.finish(())
 }
 
 fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
     let mut others = context.image.brokers.keys().filter(|other| **other != id);
-    others.any(|other| context.image.is_active(*other) && (context.is_stopping)(*other))
+    others.any(|other| {
+        context.image.is_active(*other) && ((context.is_stopping)(*other) || context.image.is_in_maintenance(*other))
+    })
 }
 
-/// Moves leaderships off a demoted broker, and removes it from each ISR that has enough other members. One call changes
-/// at most `MAX_LEADER_MOVES_PER_STEP` partitions. Later calls from `enforce` change the rest.
-fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
+/// Gives each partition a better leader if it has one, and removes the replicas from its ISR that would delay writes.
+/// This also covers brokers with a full disk or a broken link that cannot be demoted. One call changes at most
+/// `MAX_LEADER_MOVES_PER_STEP` partitions. Later calls from `enforce` change the rest.
+fn relieve_partitions(context: &DecisionContext<'_>, draft: &mut Draft) {
     let image = draft.image().clone();
-    // Do not move leaderships to a broker that has just returned. Clients may still be in their reconnect backoff, and
-    // an unreachable leader is worse than a slow leader.
-    let may_take_over = |other: BrokerId| {
-        image.is_active(other)
-            && !image.is_demoted(other)
-            && !(context.is_stopping)(other)
-            && !(context.is_just_back)(other)
-    };
+    let has_faults = context.reports.fitness().has_faults() && is_demotion_enabled(&image, &context.settings.file);
     let mut changed = 0;
-    for (topic, index) in partitions_where(&image, |p| p.isr.contains(&id)) {
+    for (topic, index) in partitions_where(&image, |p| has_faults || p.isr.iter().any(|id| image.is_demoted(*id))) {
         let Some(before) = topic.partition(index) else { continue };
-        let leads = before.leader == Some(id);
-        let is_spare = image.is_spare(&topic, before, id);
-        let is_possible = if leads { before.isr.iter().copied().any(may_take_over) } else { is_spare };
-        if !is_possible {
+        let Some(current) = before.leader else { continue };
+        let election = Election { context, draft, acceptable: &|id| image.is_active(id) };
+        let leader = better_leader(&election, &topic, before, current).unwrap_or(current);
+        let isr = working_isr(context, &image, &topic, before, leader);
+        if leader == current && isr == before.isr {
             continue;
         }
-        let isr = if is_spare { without(&before.isr, id) } else { before.isr.clone() };
-        let acceptable = |other| if leads { may_take_over(other) } else { before.leader == Some(other) };
-        let election = Election { context, draft, acceptable: &acceptable };
+        let election = Election { context, draft, acceptable: &|id| id == leader };
         if let Some(change) = election.change_for(&topic, index, before, &Target { isr, ..Target::default() }) {
             draft.push(MetadataRecord::ChangePartition(change));
             draft.may_split();
@@ -102,6 +118,45 @@ fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id:
             return;
         }
     }
+}
+
+/// Returns the in-sync replica that should replace `leader`, if there is one.
+fn better_leader(
+    election: &Election<'_>,
+    topic: &TopicImage,
+    partition: &PartitionImage,
+    leader: BrokerId,
+) -> Option<BrokerId> {
+    let context = election.context;
+    let image = election.draft.image();
+    let obstacles = |id| context.reports.fitness().obstacles(image, topic, partition, id);
+    let current = obstacles(leader);
+    // A leader that still takes writes is better than a broker that has just returned, because clients may still be in
+    // their reconnect backoff.
+    let relieves = |id| image.is_demoted(leader) && !image.is_demoted(id) && !(context.is_just_back)(id);
+    let is_better = |id| obstacles(id).confirmed() < current.confirmed() || (relieves(id) && obstacles(id) <= current);
+    let may_lead = |id: &BrokerId| partition.isr.contains(id) && image.is_active(*id) && !(context.is_stopping)(*id);
+    election.fittest(topic, partition, |id| may_lead(id) && is_better(*id))
+}
+
+/// Returns the ISR without the followers that cannot reach `leader`, down to `min.insync.replicas`, and without the
+/// demoted followers that it can spare.
+fn working_isr(
+    context: &DecisionContext<'_>,
+    image: &MetadataImage,
+    topic: &TopicImage,
+    before: &PartitionImage,
+    leader: BrokerId,
+) -> Vec<BrokerId> {
+    let mut after = PartitionImage { leader: Some(leader), ..before.clone() };
+    after.isr.retain(|id| !context.reports.fitness().is_broken(*id, leader));
+    if after.isr.len() < image.min_insync_replicas(topic, before) {
+        return before.isr.clone();
+    }
+    while let Some(spare) = after.isr.iter().position(|id| *id != leader && image.is_spare(topic, &after, *id)) {
+        after.isr.remove(spare);
+    }
+    after.isr
 }
 
 /// Whether the `stopping` broker should delay its shutdown until a demoted broker has rejoined an ISR. True if some

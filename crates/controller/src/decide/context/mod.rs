@@ -4,6 +4,7 @@
 mod controllers;
 mod decision_context;
 mod draft;
+mod fitness;
 mod rejection;
 mod reports;
 mod settings;
@@ -12,6 +13,7 @@ pub use controllers::Controllers;
 pub(super) use controllers::unsupported;
 pub use decision_context::{DecisionContext, Liveness};
 pub(super) use draft::{Decision, Draft};
+pub use fitness::Fitness;
 pub use rejection::{BrokerReference, RequestError};
 pub(super) use rejection::{check_not_mirrored, check_sender, rejection};
 pub use reports::{BrokerReports, ReportedLog};

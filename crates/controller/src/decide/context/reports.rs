@@ -1,8 +1,11 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{Generations, LogSummary};
 use raftsman_types::{BrokerId, TopicIdPartition};
+
+use super::fitness::Fitness;
 
 /// What the active controller knows about brokers in addition to the metadata, mostly from their heartbeats.
 pub trait BrokerReports {
@@ -15,6 +18,11 @@ pub trait BrokerReports {
     /// Whether the broker is down after a failure: this controller saw it fenced without a controlled shutdown, and it
     /// has not been unfenced since.
     fn has_failed(&self, broker: BrokerId) -> bool;
+    /// The brokers' full disks and broken links. By default there are none.
+    fn fitness(&self) -> &Fitness {
+        static FIT: Fitness = Fitness { full: BTreeSet::new(), broken: BTreeSet::new(), unconfirmed: BTreeSet::new() };
+        &FIT
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

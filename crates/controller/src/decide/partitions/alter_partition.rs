@@ -113,6 +113,12 @@ fn alter_one(
     check_epochs(sender.broker, before, wanted)?;
     check_members(image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
+    // A follower can catch up between two failures of its link, but would soon delay writes again.
+    let is_cut_off =
+        |id: &BrokerId| !before.isr.contains(id) && context.reports.fitness().is_broken(*id, sender.broker);
+    if isr.iter().any(is_cut_off) && before.isr.len() >= image.min_insync_replicas(topic, before) {
+        return Err(ErrorCode::IneligibleReplica);
+    }
     let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));
     let isr = if is_same { before.isr.clone() } else { isr };
     let election = Election {

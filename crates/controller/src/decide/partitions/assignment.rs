@@ -110,7 +110,7 @@ pub(in crate::decide) fn create(
 }
 
 /// Returns the initial state of a new partition. The ISR contains all replicas on active brokers, and there must be at
-/// least one such replica. The leader is the first ISR member whose broker is not demoted for being slow. If all ISR
+/// least one such replica. The leader is the first ISR member whose broker is not demoted. If all ISR
 /// members are demoted, the first of them leads.
 pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();

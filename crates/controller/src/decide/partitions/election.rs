@@ -21,8 +21,8 @@ pub(in crate::decide) struct Target {
     pub lost: Vec<BrokerId>,
     /// The broker whose registration causes this election.
     pub registering: Option<BrokerId>,
-    /// The replica to elect if possible. It is ignored unless it is in `isr`, passes `Election::acceptable`, and is not
-    /// demoted.
+    /// The replica to elect if possible. It is ignored unless it is in `isr`, and passes `Election::acceptable` and
+    /// `Fitness::may_prefer`.
     pub leader: Option<BrokerId>,
     /// Forces an unclean election if no clean one is possible, regardless of `unclean.leader.election.enable`.
     pub unclean: bool,
@@ -101,7 +101,7 @@ impl Election<'_> {
         after: &mut PartitionImage,
         wanted: &Target,
     ) -> bool {
-        after.leader = self.elect_from_isr(before, &after.isr, wanted);
+        after.leader = self.elect_from_isr(topic, before, &after.isr, wanted);
         if after.leader.is_some() {
             after.last_known_leader = None;
             return false;
@@ -125,11 +125,32 @@ impl Election<'_> {
         elected.is_unclean
     }
 
-    fn elect_from_isr(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
+    fn elect_from_isr(
+        &self,
+        topic: &TopicImage,
+        before: &PartitionImage,
+        isr: &[BrokerId],
+        wanted: &Target,
+    ) -> Option<BrokerId> {
         let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
-        let wanted_leader = wanted.leader.filter(|id| !self.draft.image().is_demoted(*id));
+        let image = self.draft.image();
+        let fitness = self.context.reports.fitness();
+        let wanted_leader = wanted.leader.filter(|id| fitness.may_prefer(image, topic, before, *id));
         let preferred = wanted_leader.into_iter().chain(before.leader).find(is_candidate);
-        preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
+        preferred.or_else(|| self.fittest(topic, before, is_candidate))
+    }
+
+    /// Returns the best new leader among the candidates that have disk space and that the most followers reach.
+    pub fn fittest(
+        &self,
+        topic: &TopicImage,
+        partition: &PartitionImage,
+        is_candidate: impl Fn(&BrokerId) -> bool,
+    ) -> Option<BrokerId> {
+        let candidates = || partition.replicas.iter().copied().filter(&is_candidate);
+        let obstacles = |id| self.context.reports.fitness().obstacles(self.draft.image(), topic, partition, id);
+        let least = candidates().map(obstacles).min()?;
+        self.successor(candidates().filter(|id| obstacles(*id) == least))
     }
 
     /// Returns the best new leader among `candidates`, which must be in assignment order. A broker that is stopping is

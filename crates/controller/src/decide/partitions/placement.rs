@@ -36,7 +36,7 @@ impl Placement {
             .map(|broker| Candidate {
                 id: broker.id,
                 rack: broker.rack.clone(),
-                active: broker.state == BrokerState::Unfenced,
+                active: broker.state == BrokerState::Unfenced && !image.is_in_maintenance(broker.id),
                 leaders: 0,
                 replicas: 0,
                 tiebreaker: 0,

@@ -22,7 +22,13 @@ pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()
     let image = context.image;
     let mut draft = Draft::new(image);
     let stays = |p: &PartitionImage| p.preferred_replica().is_some_and(|id| !(context.is_stopping)(id));
-    let imbalanced = partitions_where(image, |p| is_imbalanced(image, p) && stays(p));
+    let mut imbalanced = partitions_where(image, |p| is_imbalanced(image, p) && stays(p));
+    let fitness = context.reports.fitness();
+    imbalanced.retain(|(topic, index)| {
+        let is_fit =
+            |p: &PartitionImage| p.preferred_replica().is_some_and(|id| fitness.may_prefer(image, topic, p, id));
+        topic.partition(*index).is_some_and(|p| is_fit(p))
+    });
     for (topic, partition) in imbalanced.into_iter().take(MAX_LEADER_MOVES_PER_STEP) {
         let Some(before) = topic.partition(partition) else { continue };
         let election = Election { context, draft: &draft, acceptable: &|id| image.is_active(id) };

@@ -79,6 +79,7 @@ pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
             format!("SetGenerations {broker} {:?}", Vec::from_iter(generations.values()))
         }
         MetadataRecord::SetDemotion { broker, demotion } => format!("SetDemotion {broker} {demotion:?}"),
+        MetadataRecord::SetBrokenLinks(links) => format!("SetBrokenLinks {links:?}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("UnregisterBroker {broker}"),
         MetadataRecord::FenceBroker { broker, .. } => format!("FenceBroker {broker}"),
         MetadataRecord::UnfenceBroker { broker, .. } => format!("UnfenceBroker {broker}"),
@@ -194,6 +195,7 @@ fn kafka_response(response: &KafkaResponse) -> Vec<String> {
             r.filter_results.iter().map(|it| line("filter", it.error_code, it.error_message.as_deref())).collect()
         }
         KafkaResponse::AlterLink(r) => vec![line("link", r.error_code, r.error_message.as_deref())],
+        KafkaResponse::AlterMaintenance(r) => vec![line("maintenance", r.error_code, r.error_message.as_deref())],
         KafkaResponse::UnregisterController(r) => vec![line("controller", r.error_code, r.error_message.as_deref())],
         KafkaResponse::AlterUserScramCredentials(r) => {
             r.results.iter().map(|u| line(&u.user, u.error_code, u.error_message.as_deref())).collect()

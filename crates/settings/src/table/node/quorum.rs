@@ -53,9 +53,9 @@ settings! {
         "Time without a heartbeat after which the controller fences a broker and elects new leaders. At least twice \
          broker.heartbeat.interval.ms."
     BROKER_DEMOTION_ENABLE: bool = "broker.demotion.enable", BOOLEAN, "true", ClusterWide, Live WhereSet;
-        "Demotes a broker whose disk or CPU is much slower than those of the other brokers: the broker gives up its \
-         leaderships and leaves the ISRs that can spare it. A dynamic cluster-wide value overrides the active \
-         controller's server.properties."
+        "Demotes a broker that is much slower than the others, is unreachable, has a full disk or is fenced \
+         repeatedly: the broker gives up its leaderships and leaves the ISRs that can spare it. A dynamic \
+         cluster-wide value overrides the active controller's server.properties."
     BROKER_DEMOTION_THRESHOLD_MS: i32 = "broker.demotion.threshold.ms", int(1), "100", ClusterWide, Live WhereSet;
         "Minimum flush time or scheduling delay for which a broker is demoted. The value must also be five times that \
          of the other brokers, for three seconds."

@@ -1,0 +1,178 @@
+//! How the controller reacts to broken links, to full disks, and to losing most brokers.
+
+use raftsman_metadata::{BrokerCondition, Demotion, MetadataImage, MetadataRecord, features};
+use raftsman_types::BrokerId;
+
+use super::demotions_tests::{ask, state, three_brokers};
+use super::tests::{Bench, create_on};
+use super::{Effect, Event};
+use crate::decide::{Controllers, Request};
+use crate::heartbeat::{Heartbeat, SessionEvent, StreamId};
+
+const TOPICS: [(&str, [i32; 3]); 3] = [("a", [1, 2, 3]), ("b", [2, 3, 1]), ("c", [3, 1, 2])];
+const LINKS: [(i32, i32); 6] = [(1, 2), (2, 1), (1, 3), (3, 1), (2, 3), (3, 2)];
+
+#[derive(Clone, Copy, Default)]
+struct Faults<'a> {
+    broken: &'a [(i32, i32)],
+    connecting: &'a [(i32, i32)],
+    full: &'a [i32],
+    silent: &'a [i32],
+}
+
+fn cluster(min_insync_replicas: i32, level: i16) -> Bench {
+    let mut bench = three_brokers(min_insync_replicas);
+    bench.log.features.insert(features::RAFTSMAN_METADATA_VERSION.into(), level);
+    fail_over(&mut bench);
+    for (name, replicas) in TOPICS {
+        ask(&mut bench, |bench| create_on(bench, name, &replicas));
+    }
+    run(&mut bench, 400, Faults::default());
+    bench
+}
+
+fn fail_over(bench: &mut Bench) {
+    bench.step(Event::LeadershipLost);
+    bench.step(Event::LeadershipGained);
+    bench.commit_all();
+}
+
+fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
+    for _ in 0..ms / 200 {
+        bench.now += 200;
+        for from in (1..=3).filter(|id| !faults.silent.contains(id)) {
+            let peers = (1..=3).filter(|to| *to != from && !faults.connecting.contains(&(from, *to)));
+            let peers = peers.map(|to| (BrokerId(to), bench.reference(to).broker_epoch));
+            let (unreachable, reached) = peers.partition(|(to, _)| faults.broken.contains(&(from, to.0)));
+            let condition =
+                BrokerCondition { has_full_disk: faults.full.contains(&from), reached: Some(reached), unreachable };
+            let heartbeat = Heartbeat { condition, ..bench.beat(from) };
+            bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(from as u64), heartbeat }));
+            bench.commit_all();
+        }
+        bench.step(Event::Tick);
+        bench.commit_all();
+    }
+}
+
+fn demotions(bench: &Bench) -> Vec<(i32, &'static str)> {
+    bench.log.demotions.iter().map(|(id, it)| (id.0, it.cause.name())).collect()
+}
+
+/// Returns the number of leadership transfers and of fenced brokers.
+fn reactions(bench: &Bench) -> (usize, usize) {
+    let transfers = bench.other.iter().filter(|effect| **effect == Effect::TransferLeadership).count();
+    (transfers, (1..=3).filter(|id| !bench.log.is_active(BrokerId(*id))).count())
+}
+
+#[test]
+fn every_partition_stays_writable_while_any_link_works() {
+    for (mask, (min_isr, level)) in (1..63).flat_map(|mask| [(1, 4), (2, 4), (1, 5), (2, 5)].map(|it| (mask, it))) {
+        let broken = Vec::from_iter((0..6).filter(|bit| mask & (1 << bit) != 0).map(|bit| LINKS[bit]));
+        let faults = Faults { broken: &broken, ..Faults::default() };
+        let mut bench = cluster(min_isr, level);
+        run(&mut bench, 1200, faults);
+        ask(&mut bench, |bench| create_on(bench, "new", &[3, 2, 1]));
+        run(&mut bench, 2000, faults);
+        let case = format!("{broken:?}, minimum {min_isr}, level {level}");
+        for name in ["a", "b", "c", "new"] {
+            let (leader, isr) = state(&bench, name);
+            let works = isr.len() >= 2 && isr.iter().all(|id| !broken.contains(&(*id, leader)));
+            assert!(works, "{case}: {leader} leads {name} with {isr:?}");
+        }
+        assert_eq!(bench.log.broken_links().count(), if level == 5 { broken.len() } else { 0 }, "{case}");
+        let settled = bench.log.clone();
+        fail_over(&mut bench);
+        run(&mut bench, 12_000, faults);
+        assert_eq!((&bench.log.topics, &bench.log.demotions), (&settled.topics, &settled.demotions), "{case}");
+        run(&mut bench, 12_000, Faults::default());
+        assert_eq!((demotions(&bench), bench.log.broken_links().count()), (vec![], 0), "{case}");
+    }
+}
+
+#[test]
+fn the_broker_with_the_fault_is_demoted() {
+    let none = Faults::default();
+    for (faults, expected) in [
+        (Faults { broken: &[(2, 1), (3, 1)], ..none }, vec![(1, "unreachable")]),
+        (Faults { broken: &[(2, 1), (2, 3)], ..none }, vec![(2, "unreachable")]),
+        (Faults { broken: &[(1, 2), (2, 1)], ..none }, vec![(2, "unreachable")]),
+        (Faults { broken: &[(1, 2), (3, 2)], silent: &[2], ..none }, vec![]),
+        (Faults { full: &[3], ..none }, vec![(3, "full")]),
+        (Faults { full: &[1, 2, 3], ..none }, vec![]),
+    ] {
+        let mut bench = cluster(2, 5);
+        run(&mut bench, 15_000, faults);
+        assert_eq!(demotions(&bench), expected);
+        let restored = MetadataImage::from_snapshot(bench.log.version, bench.log.to_records());
+        assert_eq!(restored.recorded_broken_links, bench.log.recorded_broken_links);
+    }
+}
+
+#[test]
+fn the_first_report_waits_for_links_that_are_about_to_be_reported() {
+    let mut bench = cluster(2, 5);
+    run(&mut bench, 1000, Faults { broken: &[(2, 3)], connecting: &[(2, 1)], ..Faults::default() });
+    assert_eq!(demotions(&bench), []);
+}
+
+#[test]
+fn a_leadership_returns_only_when_the_followers_reach_the_broker() {
+    let mut bench = cluster(2, 4);
+    run(&mut bench, 400, Faults { full: &[3], ..Faults::default() });
+    run(&mut bench, 20_000, Faults { connecting: &[(2, 3)], ..Faults::default() });
+    ask(&mut bench, |_| Request::RebalanceLeaders);
+    assert_eq!(state(&bench, "c"), (1, vec![3, 1, 2]));
+    run(&mut bench, 11_000, Faults::default());
+    assert_eq!(state(&bench, "c").0, 3);
+}
+
+#[test]
+fn maintenance_moves_only_leaderships_and_never_ends_by_itself() {
+    let mut bench = cluster(2, 5);
+    bench
+        .log
+        .replay_record(&MetadataRecord::SetDemotion { broker: BrokerId(2), demotion: Some(Demotion::MAINTENANCE) });
+    fail_over(&mut bench);
+    run(&mut bench, 20_000, Faults::default());
+    assert_eq!((demotions(&bench), state(&bench, "b")), (vec![(2, "maintenance")], (3, vec![2, 3, 1])));
+}
+
+#[test]
+fn a_controller_that_loses_most_brokers_transfers_before_it_fences() {
+    let with_standbys = || {
+        let mut bench = cluster(2, 5);
+        let voters = [1, 2, 3].map(|id| (BrokerId(id), Some(features::supported())));
+        bench.step(Event::ControllersSurveyed(Controllers(voters.into())));
+        bench
+    };
+    let mut bench = with_standbys();
+    run(&mut bench, 1000, Faults { silent: &[2], ..Faults::default() });
+    assert_eq!(reactions(&bench), (0, 1), "a minority is fenced without delay");
+
+    let all = Faults { silent: &[1, 2, 3], ..Faults::default() };
+    let mut bench = with_standbys();
+    run(&mut bench, 1800, all);
+    assert_eq!(reactions(&bench), (1, 0));
+    run(&mut bench, 200, all);
+    assert_eq!(reactions(&bench), (1, 3), "the transfer had no effect");
+
+    let mut bench = with_standbys();
+    for (ms, expected) in [(1000, (1, 0)), (2000, (2, 3)), (60_000, (2, 3))] {
+        run(&mut bench, ms, all);
+        assert_eq!(reactions(&bench), expected);
+        fail_over(&mut bench);
+    }
+}
+
+#[test]
+fn a_single_controller_does_not_fence_a_majority_that_another_broker_reaches() {
+    let mut bench = cluster(2, 5);
+    let blocked = Faults { silent: &[2, 3], ..Faults::default() };
+    run(&mut bench, 20_000, blocked);
+    run(&mut bench, 600, Faults { silent: &[3], ..blocked });
+    run(&mut bench, 2000, blocked);
+    assert_eq!(reactions(&bench), (0, 0));
+    run(&mut bench, 200, Faults { connecting: &[(1, 2), (1, 3)], ..blocked });
+    assert_eq!(reactions(&bench), (0, 2));
+}

@@ -1,0 +1,71 @@
+use std::collections::BTreeSet;
+
+use raftsman_metadata::{BrokenLink, MetadataImage, PartitionImage, TopicImage};
+use raftsman_types::BrokerId;
+
+/// What keeps unfenced brokers from serving, according to their heartbeats. Elections use it at every metadata level.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Fitness {
+    pub full: BTreeSet<BrokerId>,
+    pub broken: BTreeSet<BrokenLink>,
+    /// The links, as `(from, to)`, that are not known to work.
+    pub unconfirmed: BTreeSet<(BrokerId, BrokerId)>,
+}
+
+/// What speaks against a replica as its partition's leader. Less is better, and the default is nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::decide) struct Obstacles {
+    is_full: bool,
+    cut_off_followers: usize,
+    unconfirmed_followers: usize,
+}
+
+impl Obstacles {
+    /// Omits the links that may only be reconnecting.
+    pub fn confirmed(self) -> Obstacles {
+        Obstacles { unconfirmed_followers: 0, ..self }
+    }
+}
+
+impl Fitness {
+    pub fn is_broken(&self, from: BrokerId, to: BrokerId) -> bool {
+        self.broken.contains(&BrokenLink { from, to })
+    }
+
+    pub fn is_full(&self, id: BrokerId) -> bool {
+        self.full.contains(&id)
+    }
+
+    pub fn has_faults(&self) -> bool {
+        !self.full.is_empty() || !self.broken.is_empty()
+    }
+
+    pub(in crate::decide) fn obstacles(
+        &self,
+        image: &MetadataImage,
+        topic: &TopicImage,
+        partition: &PartitionImage,
+        leader: BrokerId,
+    ) -> Obstacles {
+        let is_needed = |id: BrokerId| image.is_active(id) && !image.is_spare(topic, partition, id);
+        let followers = |matches: &dyn Fn(BrokerId) -> bool| {
+            partition.replicas.iter().filter(|id| matches(**id) && is_needed(**id)).count()
+        };
+        Obstacles {
+            is_full: self.is_full(leader),
+            cut_off_followers: followers(&|id| self.is_broken(id, leader)),
+            unconfirmed_followers: followers(&|id| self.unconfirmed.contains(&(id, leader))),
+        }
+    }
+
+    /// Whether a replica may take the leadership from a leader that could keep it.
+    pub(in crate::decide) fn may_prefer(
+        &self,
+        image: &MetadataImage,
+        topic: &TopicImage,
+        partition: &PartitionImage,
+        id: BrokerId,
+    ) -> bool {
+        !image.is_demoted(id) && self.obstacles(image, topic, partition, id) == Obstacles::default()
+    }
+}

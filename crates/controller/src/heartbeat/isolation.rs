@@ -1,0 +1,134 @@
+//! Makes a controller that loses most brokers suspect itself first. A pure state machine.
+//!
+//! Raft's connections go outwards and heartbeats come inwards, so a controller that nobody reaches can stay active.
+//!
+//! - If most brokers go silent together, the controller transfers its leadership before it fences them. Its successor
+//!   has never heard them, and fences them if they stay silent.
+//! - It does not fence them while the remaining brokers still reach them. Their leaders keep serving through follower
+//!   confirmation. This covers a controller without a successor.
+//! - A controller that has fenced several brokers and hears no other node transfers too. Its successor has fenced none,
+//!   so the transfers end.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_types::{BrokerId, MonotonicTime};
+
+use super::{Conditions, Expiry, HEARTBEAT_INTERVAL};
+use crate::decide::BrokerReference;
+
+/// A transfer that had no effect is repeated after this many session timeouts.
+const RETRY_SESSIONS: u32 = 5;
+
+/// The state of one activation of a controller.
+#[derive(Debug)]
+pub struct Isolation {
+    node_id: BrokerId,
+    session_timeout: Duration,
+    heard: BTreeMap<BrokerId, MonotonicTime>,
+    /// When a broker on another node was last heard, or else when this controller became active.
+    last_contact: MonotonicTime,
+    /// The brokers whose sessions have expired since `last_contact`.
+    lost: BTreeSet<BrokerId>,
+    /// The brokers whose sessions have expired, but that are not fenced yet.
+    postponed: BTreeMap<BrokerReference, Expiry>,
+    transferred_at: Option<MonotonicTime>,
+    /// When most brokers were last silent although another broker reached them.
+    isolated_at: Option<MonotonicTime>,
+    checked_at: MonotonicTime,
+}
+
+impl Isolation {
+    pub fn new(now: MonotonicTime, node_id: BrokerId, session_timeout: Duration) -> Isolation {
+        Isolation {
+            node_id,
+            session_timeout,
+            heard: BTreeMap::new(),
+            last_contact: now,
+            lost: BTreeSet::new(),
+            postponed: BTreeMap::new(),
+            transferred_at: None,
+            isolated_at: None,
+            checked_at: now,
+        }
+    }
+
+    pub fn on_heartbeat(&mut self, now: MonotonicTime, image: &MetadataImage, sender: BrokerReference) {
+        if image.broker_epoch(sender.broker) != Some(sender.broker_epoch) {
+            return;
+        }
+        self.heard.insert(sender.broker, now);
+        self.postponed.remove(&sender);
+        if sender.broker != self.node_id {
+            self.last_contact = now;
+            self.lost.clear();
+        }
+    }
+
+    /// Records that a session has expired. Returns whether to fence the broker immediately.
+    pub fn on_expiry(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        broker: BrokerReference,
+        expiry: Expiry,
+    ) -> bool {
+        if !image.is_active(broker.broker) {
+            return true;
+        }
+        self.lost.insert(broker.broker);
+        let is_doubtful = expiry != Expiry::ConnectionRefused && is_majority(image, |id| self.has_gone_silent(now, id));
+        if is_doubtful {
+            self.postponed.insert(broker, expiry);
+        }
+        !is_doubtful
+    }
+
+    /// Returns whether to transfer the leadership now. Call it only if there is another controller.
+    pub fn begin_transfer(&mut self, now: MonotonicTime) -> bool {
+        let is_alone = self.lost.len() > 1 && now.since(self.last_contact) >= 2 * self.session_timeout;
+        let is_due = (is_alone || !self.postponed.is_empty())
+            && self.transferred_at.is_none_or(|at| now.since(at) >= RETRY_SESSIONS * self.session_timeout);
+        if is_due {
+            self.transferred_at = Some(now);
+        }
+        is_due
+    }
+
+    /// Returns the brokers whose fencing can no longer be postponed.
+    pub fn take_due(
+        &mut self,
+        now: MonotonicTime,
+        image: &MetadataImage,
+        conditions: &Conditions,
+    ) -> Vec<(BrokerReference, Expiry)> {
+        self.checked_at = now;
+        if self.postponed.is_empty() || self.transferred_at.is_some_and(|at| now.since(at) < self.session_timeout) {
+            return Vec::new();
+        }
+        let (silent, witnesses): (Vec<_>, Vec<_>) =
+            self.heard.keys().copied().partition(|id| self.has_gone_silent(now, *id));
+        let is_running = |id| silent.contains(&id) && witnesses.iter().any(|from| conditions.reaches(*from, id));
+        if is_majority(image, is_running) {
+            self.isolated_at = Some(now);
+        }
+        // After the repair, the brokers do not all reconnect at the same moment.
+        let is_isolated = self.isolated_at.is_some_and(|at| now.since(at) < 2 * self.session_timeout);
+        self.postponed.extract_if(.., |it, _| !(is_isolated && is_running(it.broker))).collect()
+    }
+
+    pub fn next_deadline(&self) -> Option<MonotonicTime> {
+        (!self.postponed.is_empty() || self.lost.len() > 1).then(|| self.checked_at + HEARTBEAT_INTERVAL)
+    }
+
+    fn has_gone_silent(&self, now: MonotonicTime, id: BrokerId) -> bool {
+        self.heard.get(&id).is_some_and(|at| now.since(*at) > self.session_timeout / 2)
+    }
+}
+
+/// Whether more than half of the unfenced brokers match.
+fn is_majority(image: &MetadataImage, matches: impl Fn(BrokerId) -> bool) -> bool {
+    let active = || image.brokers.keys().filter(|id| image.is_active(**id));
+    2 * active().filter(|id| matches(**id)).count() > active().count()
+}
