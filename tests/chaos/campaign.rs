@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use raftsman_testkit::Protection;
 
-use crate::chaos::fault::{FAULTS, Fault};
+use crate::chaos::fault::{FAULTS, Fault, LAYOUTS};
 use crate::chaos::run::Run;
 use crate::chaos::table::Table;
 use crate::chaos::workload::catalog::{WORKLOADS, suits_released_programs};
@@ -42,10 +42,14 @@ fn campaign() {
     let first_seed = number("RAFTSMAN_CHAOS_SEED", 1);
     let named = |name: String| Protection::named(&name).unwrap_or_else(|| panic!("{name} is no protection"));
     let protection = std::env::var("RAFTSMAN_CHAOS_CLOSED").ok().map(named);
+    let named = |name: String| {
+        LAYOUTS.into_iter().find(|layout| layout.name == name).unwrap_or_else(|| panic!("{name} is no layout"))
+    };
+    let layout = std::env::var("RAFTSMAN_CHAOS_LAYOUT").map_or(LAYOUTS[0], named);
     let started = Instant::now();
     let mut table = Table::default();
     for (index, (fault, workload)) in (0..runs).zip(cells.into_iter().cycle()) {
-        let run = Run { fault, workload, seed: first_seed + index, strikes: fault.strikes(), protection };
+        let run = Run { fault, layout, workload, seed: first_seed + index, strikes: fault.strikes(), protection };
         let begun = Instant::now();
         let result = catch_unwind(AssertUnwindSafe(|| run.execute())).unwrap_or_else(|panic| Err(words_of(&*panic)));
         let outcome = match &result {

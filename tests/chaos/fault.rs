@@ -13,6 +13,8 @@ pub enum Target {
     Follower,
     /// The active controller.
     Controller,
+    /// A voter that is not the active controller.
+    Standby,
     /// The coordinator of the consumer group.
     Coordinator,
     /// Every node at once.
@@ -30,8 +32,20 @@ pub enum Cut {
     Outgoing,
     /// From the peers to the target.
     Incoming,
-    /// Between the target and one of its peers, in both directions. The third node reaches both.
+    /// Between the target and one of its peers, in both directions. The other nodes reach both.
     OneLink,
+    /// Between the broker ports of the target and of another replica of partition 0. Controllers notice nothing.
+    Replication,
+    /// From the peers to the target's broker port. The target's own connections work.
+    BrokerPort,
+    /// From the peers to the target's controller port.
+    ControllerPort,
+    /// Between the target and the nodes of all other brokers.
+    FromBrokers,
+    /// Between the target and its peers, six times for two seconds.
+    Flapping,
+    /// A fifth of the packets between the target and its peers.
+    Loss,
     /// Between all nodes, so that no majority is left.
     EachOther,
 }
@@ -55,14 +69,30 @@ pub enum Disk {
     FailingStore,
 }
 
-/// A fault of a cluster with three nodes, or four where partitions move.
+/// The nodes of a cluster whose network is cut.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Layout {
+    pub name: &'static str,
+    brokers: usize,
+    dedicated_controllers: usize,
+}
+
+/// The first is the default.
+pub const LAYOUTS: [Layout; 4] = [
+    Layout { name: "combined-3", brokers: 3, dedicated_controllers: 0 },
+    Layout { name: "combined-5", brokers: 5, dedicated_controllers: 0 },
+    Layout { name: "dedicated-3", brokers: 3, dedicated_controllers: 3 },
+    Layout { name: "dedicated-5", brokers: 3, dedicated_controllers: 5 },
+];
+
+/// A fault of a cluster with three nodes, four where partitions move, or any [`Layout`] for a cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// SIGKILL, followed by a restart.
     Kill(Target),
     /// SIGSTOP, followed by SIGCONT.
     Stop(Target),
-    /// Packets are dropped for a while.
+    /// Packets are dropped until every client has made progress.
     Cut(Cut, Target),
     /// More connections than a node may open files, whose limit is 256.
     OpenFiles,
@@ -72,6 +102,8 @@ pub enum Fault {
     RollingRestart,
     /// Each node in turn is stopped and changed from this release to the tested program.
     Upgrade(&'static str),
+    /// A rolling upgrade from this release and the way back, with either version as the active controller.
+    Rollback(&'static str),
     /// A node's disk has a fault for a while.
     Disk(Disk, Target),
     /// Partitions move between four brokers, one of which is killed meanwhile.
@@ -103,6 +135,13 @@ pub const FAULTS: &[(&str, Fault)] = &[
     ("cut-controller-one-link", Fault::Cut(Cut::OneLink, Target::Controller)),
     ("cut-coordinator-from-peers", Fault::Cut(Cut::FromPeers, Target::Coordinator)),
     ("cut-each-other", Fault::Cut(Cut::EachOther, Target::All)),
+    ("cut-replication-link", Fault::Cut(Cut::Replication, Target::Leader)),
+    ("cut-controller-from-brokers", Fault::Cut(Cut::FromBrokers, Target::Controller)),
+    ("block-leader-port", Fault::Cut(Cut::BrokerPort, Target::Leader)),
+    ("block-controller-port", Fault::Cut(Cut::ControllerPort, Target::Controller)),
+    ("flap-standby", Fault::Cut(Cut::Flapping, Target::Standby)),
+    ("lossy-leader", Fault::Cut(Cut::Loss, Target::Leader)),
+    ("lossy-controller", Fault::Cut(Cut::Loss, Target::Controller)),
     ("open-files-256", Fault::OpenFiles),
     ("clock-leader-ahead", Fault::Clock(HOUR, Target::Leader)),
     ("clock-leader-back", Fault::Clock(-HOUR, Target::Leader)),
@@ -111,6 +150,7 @@ pub const FAULTS: &[(&str, Fault)] = &[
     ("rolling-restart", Fault::RollingRestart),
     ("upgrade", Fault::Upgrade(LATEST_RELEASE)),
     ("upgrade-without-journal", Fault::Upgrade(RELEASE_WITHOUT_JOURNAL)),
+    ("upgrade-and-rollback", Fault::Rollback(LATEST_RELEASE)),
     ("slow-disk", Fault::Disk(Disk::Slow, Target::Leader)),
     ("stalled-flush", Fault::Disk(Disk::StalledFlush, Target::Leader)),
     ("stalled-flush-coordinator", Fault::Disk(Disk::StalledFlush, Target::Coordinator)),
@@ -131,18 +171,30 @@ impl Fault {
     }
 
     pub fn is_upgrade(self) -> bool {
-        matches!(self, Fault::Upgrade(_))
+        matches!(self, Fault::Upgrade(_) | Fault::Rollback(_))
     }
 
     /// The options of a cluster in which the fault is possible.
-    pub fn cluster(self) -> ClusterOptions {
+    pub fn cluster(self, layout: Layout) -> ClusterOptions {
+        if let Fault::Cut(..) = self {
+            // Progress must not depend on the lag timer. With this value, no short timeout is needed to show that.
+            let options = ClusterOptions::new(layout.brokers, &[("replica.lag.time.max.ms", "600000")]);
+            return ClusterOptions {
+                dedicated_controllers: layout.dedicated_controllers,
+                has_network: true,
+                ..options
+            };
+        }
         ClusterOptions {
             nodes: if self == Fault::Move { 4 } else { 3 },
-            has_network: matches!(self, Fault::Cut(..)),
             open_files: (self == Fault::OpenFiles).then_some(256),
             has_clocks: matches!(self, Fault::Clock(..)),
             has_faulty_disks: matches!(self, Fault::Disk(..)),
-            program: if let Fault::Upgrade(release) = self { Some(released(release)) } else { None },
+            program: if let Fault::Upgrade(release) | Fault::Rollback(release) = self {
+                Some(released(release))
+            } else {
+                None
+            },
             ..ClusterOptions::default()
         }
     }
@@ -161,7 +213,7 @@ impl Fault {
         match self {
             Fault::Cut(..) => Need::Root.provide(),
             Fault::Clock(..) => Need::Faketime.provide(),
-            Fault::Upgrade(release) => {
+            Fault::Upgrade(release) | Fault::Rollback(release) => {
                 Need::History.provide()?;
                 released(release);
                 Ok(())

@@ -1,5 +1,6 @@
 //! Causes faults and ends them.
 
+mod cuts;
 mod disk;
 mod moving;
 mod upgrade;
@@ -16,8 +17,8 @@ use rand::seq::IndexedRandom;
 use rustix::process::Signal;
 use tokio::runtime::Handle;
 
-use crate::chaos::fault::{Cut, Fault, Target};
-use crate::chaos::workload::{Coordinated, GROUP, TOPIC};
+use crate::chaos::fault::{Fault, Target};
+use crate::chaos::workload::{Coordinated, GROUP, TOPIC, Waits};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// More connections than the number of files that a node may open.
@@ -38,7 +39,7 @@ impl Nemesis<'_> {
     ///
     /// # Errors
     /// The fault could not be caused, or the cluster did not recover.
-    pub fn strike(&mut self, fault: Fault) -> Result<String, String> {
+    pub fn strike(&mut self, fault: Fault, waits: &Waits) -> Result<String, String> {
         match fault {
             Fault::Kill(target) => {
                 let nodes = self.nodes(target)?;
@@ -61,48 +62,15 @@ impl Nemesis<'_> {
                 self.signal(&nodes, Signal::CONT);
                 Ok(format!("stopped {nodes:?} for {stopped:?}"))
             }
-            Fault::Cut(cut, target) => self.cut(cut, target),
+            Fault::Cut(cut, target) => self.cut(cut, target, waits),
             Fault::OpenFiles => self.connect_often(),
             Fault::Clock(seconds, target) => self.shift_clock(seconds, target),
             Fault::RollingRestart => self.restart_in_turn(),
             Fault::Upgrade(_) => self.upgrade_in_turn(),
+            Fault::Rollback(_) => self.upgrade_and_roll_back(waits),
             Fault::Disk(fault, target) => self.disk_fault(fault, target),
             Fault::Move => self.move_partitions(),
         }
-    }
-
-    fn cut(&mut self, cut: Cut, target: Target) -> Result<String, String> {
-        let all: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
-        let target = if cut == Cut::EachOther { all[0] } else { self.one(target)? };
-        let peers: Vec<i32> = all.iter().copied().filter(|id| *id != target).collect();
-        let peer = *peers.choose(self.random).ok_or("a node has no peers")?;
-        let long = self.duration(1_500..6_000);
-        let network = self.cluster.network.as_ref().ok_or("the nodes have no network of their own")?;
-        for other in &peers {
-            let (to, from) = match cut {
-                Cut::FromPeers | Cut::FromEverybody => (true, true),
-                Cut::Outgoing => (true, false),
-                Cut::Incoming => (false, true),
-                Cut::OneLink => (*other == peer, *other == peer),
-                Cut::EachOther => (true, true),
-            };
-            if to {
-                network.drop_packets(target, *other);
-            }
-            if from {
-                network.drop_packets(*other, target);
-            }
-        }
-        if cut == Cut::EachOther {
-            network.drop_packets(peers[0], peers[1]);
-            network.drop_packets(peers[1], peers[0]);
-        }
-        if cut == Cut::FromEverybody {
-            network.drop_clients(target);
-        }
-        sleep(long);
-        network.heal();
-        Ok(format!("{cut:?} of node {target} (peer {peer}) for {long:?}"))
     }
 
     fn connect_often(&mut self) -> Result<String, String> {
@@ -199,12 +167,17 @@ impl Nemesis<'_> {
             Target::Leader => self.leader(),
             Target::Follower => {
                 let leader = self.leader()?;
-                let followers: Vec<i32> = self.cluster.nodes.iter().map(|n| n.id).filter(|id| *id != leader).collect();
-                followers.choose(self.random).copied().ok_or_else(|| "a leader has no followers".to_owned())
+                self.other_replica(leader)
             }
             Target::Controller => {
                 let tools = self.cluster.tools();
                 try_wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok())
+            }
+            Target::Standby => {
+                let active = self.one(Target::Controller)?;
+                let ProcessCluster { nodes, controllers, .. } = &*self.cluster;
+                let voters = if controllers.is_empty() { nodes } else { controllers };
+                self.choose_except(voters.iter().map(|node| node.id).collect(), active)
             }
             Target::Coordinator => {
                 let what = self.coordinated.choose(self.random).copied().unwrap_or(Coordinated::Group(GROUP));
@@ -212,6 +185,20 @@ impl Nemesis<'_> {
             }
             Target::All => Err("every node is not one node".to_owned()),
         }
+    }
+
+    fn choose_except(&mut self, mut nodes: Vec<i32>, except: i32) -> Result<i32, String> {
+        nodes.retain(|id| *id != except);
+        nodes.choose(self.random).copied().ok_or_else(|| format!("there is no node besides {except}"))
+    }
+
+    /// A replica of partition 0 on another node.
+    fn other_replica(&mut self, node: i32) -> Result<i32, String> {
+        let tools = self.cluster.tools();
+        let replicas = try_wait_until_some("the replicas of partition 0", WAIT_TIMEOUT, || {
+            Some(tools.describe(TOPIC).ok()?.into_iter().find(|partition| partition.index == 0)?.replicas)
+        })?;
+        self.choose_except(replicas, node)
     }
 
     fn leader(&self) -> Result<i32, String> {

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, Protection, target, try_wait_until};
+use raftsman_testkit::{Access, ProcessCluster, Protection, target, try_wait_until};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::runtime::Runtime;
 
-use crate::chaos::fault::Fault;
+use crate::chaos::fault::{Fault, LAYOUTS, Layout};
 use crate::chaos::nemesis::Nemesis;
 use crate::chaos::workload::{TOPIC, Workload, WorkloadResult, catalog, short_timeout};
 
@@ -19,6 +19,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, Copy)]
 pub struct Run {
     pub fault: Fault,
+    pub layout: Layout,
     pub workload: &'static str,
     pub seed: u64,
     /// How often the fault occurs.
@@ -48,7 +49,8 @@ impl Run {
     /// The cluster does not start.
     pub fn execute(self) -> Result<ChaosReport, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
-        let mut options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
+        let mut options = self.fault.cluster(self.layout);
+        options.settings.extend(catalog::settings(self.workload));
         if self.fault == Fault::OpenFiles && catalog::has_many_clients(self.workload) {
             // They have one address, and need more connections than its share of so few files.
             options.settings.push(("max.connections.per.ip".to_owned(), "128".to_owned()));
@@ -142,7 +144,7 @@ impl Run {
             let struck = Instant::now();
             let roles = nemesis.roles();
             workload.start_hazards();
-            story.push(format!("{} ({roles})", nemesis.strike(self.fault)?));
+            story.push(format!("{} ({roles})", nemesis.strike(self.fault, workload.waits())?));
             workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
             waits.push(workload.waits().longest_since(struck));
             story.push(format!("waits by lane {:?}", workload.waits().by_lane_since(struck)));
@@ -155,7 +157,8 @@ impl Run {
     pub fn command(&self) -> String {
         let Run { fault, workload, seed, .. } = self;
         let closed = self.protection.map(|protection| format!(" --closed {}", protection.name())).unwrap_or_default();
-        format!("cargo xtask chaos --fault {} --workload {workload} --seed {seed}{closed}", fault.name())
+        let layout = if self.layout == LAYOUTS[0] { String::new() } else { format!(" --layout {}", self.layout.name) };
+        format!("cargo xtask chaos --fault {} --workload {workload} --seed {seed}{closed}{layout}", fault.name())
     }
 
     fn keep(&self, cluster: &ProcessCluster, text: &str) -> PathBuf {

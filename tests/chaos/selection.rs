@@ -2,23 +2,34 @@
 
 use raftsman_testkit::{Need, require, skip};
 
-use crate::chaos::fault::{Fault, Target};
+use crate::chaos::fault::{FAULTS, Fault, LAYOUTS, Layout, Target};
 use crate::chaos::run::Run;
 
 /// Runs one combination with a fixed seed.
 fn one(fault: &str, workload: &'static str, seed: u64) {
     let fault = Fault::named(fault).expect("the fault has a name");
-    strike(fault, workload, seed, fault.strikes());
+    strike(fault, LAYOUTS[0], workload, seed, fault.strikes());
 }
 
-fn strike(fault: Fault, workload: &'static str, seed: u64, strikes: usize) {
+/// Runs one cut once.
+fn cut(fault: &str, workload: &'static str) {
+    strike(Fault::named(fault).expect("the fault has a name"), LAYOUTS[0], workload, 1, 1);
+}
+
+fn every_cut(layout: Layout) {
+    for (_, fault) in FAULTS.iter().filter(|(_, fault)| matches!(fault, Fault::Cut(..))) {
+        strike(*fault, layout, "produce", 1, 1);
+    }
+}
+
+fn strike(fault: Fault, layout: Layout, workload: &'static str, seed: u64, strikes: usize) {
     if workload == "rdkafka" {
         require(&[Need::Python]);
     }
     if let Err(why) = fault.provide() {
         skip(&why);
     }
-    let run = Run { fault, workload, seed, strikes, protection: None };
+    let run = Run { fault, layout, workload, seed, strikes, protection: None };
     if let Err(error) = run.execute() {
         panic!("{error}\nrepeat it with: {}", run.command());
     }
@@ -38,13 +49,13 @@ fn a_killed_coordinator_under_a_group() {
 #[test]
 #[ignore = "needs root"]
 fn a_leader_cut_off_its_peers_under_idempotent_producers() {
-    one("cut-leader-from-peers", "produce", 1);
+    cut("cut-leader-from-peers", "produce");
 }
 
 #[test]
 #[ignore = "needs root"]
-fn a_controller_cut_off_its_peers_under_topic_churn() {
-    one("cut-controller-from-peers", "topics", 1);
+fn a_blocked_controller_port_under_topic_churn() {
+    cut("block-controller-port", "topics");
 }
 
 #[test]
@@ -54,8 +65,8 @@ fn partitions_that_move_under_a_group() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_leader_whose_outgoing_packets_are_dropped_under_idempotent_producers() {
-    one("cut-leader-outgoing", "produce", 1);
+fn a_cut_replication_link_under_idempotent_producers() {
+    cut("cut-replication-link", "produce");
 }
 
 #[test]
@@ -96,7 +107,7 @@ fn a_killed_coordinator_under_copying() {
 
 #[test]
 fn a_killed_coordinator_while_members_die_and_pause() {
-    strike(Fault::Kill(Target::Coordinator), "consumer-group", 1, 1);
+    strike(Fault::Kill(Target::Coordinator), LAYOUTS[0], "consumer-group", 1, 1);
 }
 
 #[test]
@@ -115,4 +126,34 @@ fn an_upgrade_from_the_released_version_under_librdkafka() {
 #[ignore = "long: compiles a release from the history"]
 fn an_upgrade_from_the_release_without_a_journal_under_a_group() {
     one("upgrade-without-journal", "group", 1);
+}
+
+#[test]
+#[ignore = "long: compiles a release from the history"]
+fn an_upgrade_and_a_rollback_with_either_version_as_the_active_controller() {
+    one("upgrade-and-rollback", "group", 1);
+}
+
+#[test]
+#[ignore = "long: a cluster for each cut, and needs root"]
+fn every_cut_with_three_combined_controllers() {
+    every_cut(LAYOUTS[0]);
+}
+
+#[test]
+#[ignore = "long: a cluster for each cut, and needs root"]
+fn every_cut_with_five_combined_controllers() {
+    every_cut(LAYOUTS[1]);
+}
+
+#[test]
+#[ignore = "long: a cluster for each cut, and needs root"]
+fn every_cut_with_three_dedicated_controllers() {
+    every_cut(LAYOUTS[2]);
+}
+
+#[test]
+#[ignore = "long: a cluster for each cut, and needs root"]
+fn every_cut_with_five_dedicated_controllers() {
+    every_cut(LAYOUTS[3]);
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftsman_log::sim::Feature;
-use raftsman_testkit::simulation::{Fault, Scenario};
+use raftsman_testkit::simulation::{Fault, LastingFault, Scenario};
 
 /// A failing seed prints its scenario, and that text must replay it.
 #[test]
@@ -15,6 +15,8 @@ fn a_scenario_is_read_as_it_was_written() {
     let own = Scenario {
         brokers: 4,
         controllers: 2,
+        dedicated: true,
+        lasting: Some(LastingFault { fault: Fault::CutOneWay, node: 101, other: 2 }),
         topics: 9,
         partitions: 8,
         producers: 7,

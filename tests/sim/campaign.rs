@@ -21,6 +21,12 @@ struct Arguments {
     /// Give every seed the changelog workload, and no other
     #[arg(long)]
     changelog: bool,
+    /// Give every seed one fault that stays in place. Consecutive seeds go through all cuts and layouts
+    #[arg(long, conflicts_with = "changelog")]
+    lasting: bool,
+    /// Give every seed a long run in which half of the faults are impairments
+    #[arg(long, conflicts_with_all = ["changelog", "lasting"])]
+    impaired: bool,
     /// The first of the seeds
     #[arg(long, default_value_t = 0)]
     from: u64,
@@ -51,7 +57,16 @@ const LONG_RUN_SEEDS: u64 = 500;
 
 impl Arguments {
     fn scenario_of(&self, seed: u64) -> Scenario {
-        if self.changelog { Scenario::only_changelog(seed) } else { Scenario::from_seed(seed) }
+        if self.lasting {
+            let mut all = Scenario::every_lasting(seed);
+            all.swap_remove(seed as usize % all.len())
+        } else if self.impaired {
+            Scenario::impaired(seed)
+        } else if self.changelog {
+            Scenario::only_changelog(seed)
+        } else {
+            Scenario::from_seed(seed)
+        }
     }
 }
 
@@ -117,6 +132,9 @@ fn one(scenario: &Scenario, shows: bool) -> bool {
     println!(
         "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, {undeletes} undeletes, {rollbacks} returns with old data, {demotions} demotions, {repairs} repairs, trace {trace_hash:016x}"
     );
+    if let Some(failover) = report.failover {
+        println!("{failover:?}");
+    }
     println!("{}", report.coverage);
     if let Some(violation) = &report.violation {
         println!("{violation}");
@@ -133,7 +151,9 @@ fn many(arguments: &Arguments) -> bool {
             || arguments.minutes.is_some_and(|minutes| began.elapsed() >= Duration::from_secs(60 * minutes))
             || arguments.until_failure && totals().failed > 0
     };
-    let option = if arguments.changelog { " --changelog" } else { "" };
+    let options =
+        [(arguments.changelog, " --changelog"), (arguments.lasting, " --lasting"), (arguments.impaired, " --impaired")];
+    let option = options.iter().find(|(is_set, _)| *is_set).map_or("", |(_, option)| option);
     // A panic is reported as a violation, so its own message is not needed.
     std::panic::set_hook(Box::new(|_| {}));
     std::thread::scope(|scope| {
@@ -155,7 +175,7 @@ fn many(arguments: &Arguments) -> bool {
     });
     let Totals { seeds, failed, events, faults, acked, repairs, coverage } = std::mem::take(&mut *totals());
     println!("{coverage}");
-    let missing = coverage.missing(&Feature::ALL);
+    let missing = if arguments.lasting { Vec::new() } else { coverage.missing(&Feature::ALL) };
     if !missing.is_empty() {
         println!("These features never met: {missing:?}");
     }

@@ -21,6 +21,10 @@ pub struct Arguments {
     /// Close the clusters in this way. The fault `upgrade` then uses `plain`, which releases have
     #[arg(long, value_parser = ["scram", "mutual-tls", "plain"], conflicts_with_all = ["kills", "timings"])]
     closed: Option<String>,
+    /// The controllers of the clusters whose network is cut; by default combined-3
+    #[arg(long, value_parser = ["combined-3", "combined-5", "dedicated-3", "dedicated-5"])]
+    #[arg(conflicts_with_all = ["kills", "timings", "operator"])]
+    layout: Option<String>,
     /// Only kill leaders, this many times
     #[arg(long)]
     kills: Option<u64>,
@@ -61,6 +65,7 @@ pub fn run(arguments: Arguments) -> Result<(), String> {
         ("RAFTSMAN_CHAOS_SEED", text(arguments.seed)),
         ("RAFTSMAN_RELEASE", arguments.release),
         ("RAFTSMAN_CHAOS_CLOSED", arguments.closed),
+        ("RAFTSMAN_CHAOS_LAYOUT", arguments.layout),
         ("RAFTSMAN_CHAOS_KILLS", text(arguments.kills)),
         ("RAFTSMAN_CHAOS_CLUSTERS", text(arguments.clusters)),
         ("RAFTSMAN_CHAOS_APART", text(arguments.apart)),

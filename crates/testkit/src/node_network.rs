@@ -25,6 +25,10 @@ pub struct NodeNetwork {
 }
 
 impl NodeNetwork {
+    /// The port of every broker, for clients and replication.
+    pub const BROKER_PORT: u16 = 19_092;
+    pub const CONTROLLER_PORT: u16 = 19_093;
+
     /// Creates the network for nodes 1 to `nodes`.
     ///
     /// # Errors
@@ -94,6 +98,27 @@ impl NodeNetwork {
     /// The packet filter cannot be set.
     pub fn drop_packets(&self, from: i32, to: i32) {
         self.filter(to, &["-A", "INPUT", "-s", &self.address(from).to_string(), "-j", "DROP"]);
+    }
+
+    /// Drops all packets between two nodes.
+    pub fn cut_link(&self, one: i32, other: i32) {
+        self.drop_packets(one, other);
+        self.drop_packets(other, one);
+    }
+
+    /// Drops the packets that `from` sends to a port of `to`. Connections that `to` opens keep working.
+    pub fn block_port(&self, from: i32, to: i32, port: u16) {
+        let (source, port) = (self.address(from).to_string(), port.to_string());
+        self.filter(to, &["-A", "INPUT", "-s", &source, "-p", "tcp", "--dport", &port, "-j", "DROP"]);
+    }
+
+    /// Drops a random share of the packets between a node and the other nodes, in each direction.
+    pub fn lose_packets(&self, node: i32, percent: u8) {
+        let share = (f64::from(percent) / 100.0).to_string();
+        let random = ["-m", "statistic", "--mode", "random", "--probability", &share, "-j", "DROP"];
+        for (from, to) in self.node_ids().filter(|id| *id != node).flat_map(|peer| [(node, peer), (peer, node)]) {
+            self.filter(to, &[&["-A", "INPUT", "-s", &self.address(from).to_string()], &random[..]].concat());
+        }
     }
 
     /// Drops all packets between a node and its clients.

@@ -14,8 +14,10 @@ use crate::{
 
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
-    /// The number of nodes, or 0 for 3. Each is a broker and a controller.
+    /// The number of nodes, or 0 for 3. Each is a broker, and also a controller unless there are dedicated ones.
     pub nodes: usize,
+    /// The number of further nodes that are only controllers.
+    pub dedicated_controllers: usize,
     /// Settings of every node, which override the defaults.
     pub settings: Vec<(String, String)>,
     /// Whether each node gets its own network namespace, which needs
@@ -69,6 +71,8 @@ impl ClusterOptions {
 pub struct ProcessCluster {
     /// Ordered by node id. The ids start at 1.
     pub nodes: Vec<ProcessNode>,
+    /// The dedicated controllers. Their ids follow those of `nodes`.
+    pub controllers: Vec<ProcessNode>,
     /// `Some` with [`ClusterOptions::has_network`].
     pub network: Option<NodeNetwork>,
     /// One for each node with [`ClusterOptions::has_clocks`], else empty.
@@ -94,7 +98,7 @@ impl ProcessCluster {
 
     /// Starts the nodes that do not run, and waits until all brokers serve clients.
     pub fn start_nodes(&mut self) {
-        for node in &mut self.nodes {
+        for node in self.controllers.iter_mut().chain(&mut self.nodes) {
             if !node.is_running() {
                 node.restart();
             }
@@ -106,10 +110,11 @@ impl ProcessCluster {
     /// Configures a cluster without starting it.
     pub fn prepare(options: &ClusterOptions) -> ProcessCluster {
         let count = if options.nodes == 0 { 3 } else { options.nodes };
+        let total = count + options.dedicated_controllers;
         let data = tempfile::Builder::new().prefix("raftsman-test-").tempdir().expect("a temporary folder can be made");
         let network =
-            options.has_network.then(|| NodeNetwork::create(count).expect("root may make network namespaces"));
-        let addresses = addresses(network.as_ref(), count);
+            options.has_network.then(|| NodeNetwork::create(total).expect("root may make network namespaces"));
+        let addresses = addresses(network.as_ref(), total);
         let voters: Vec<String> =
             addresses.iter().enumerate().map(|(i, (_, controller))| format!("{}@{controller}", i + 1)).collect();
         let mut nodes: Vec<ProcessNode> = addresses
@@ -150,6 +155,7 @@ impl ProcessCluster {
             node.launch_through(&launcher.iter().map(String::as_str).collect::<Vec<_>>());
             node.run_program(options.program.clone());
         }
+        let controllers = split_roles(&mut nodes, count, &voters);
         let clocks = match options.has_clocks {
             true => nodes.iter_mut().map(NodeClock::install).collect(),
             false => Vec::new(),
@@ -158,7 +164,7 @@ impl ProcessCluster {
             true => nodes.iter_mut().map(ProcessNode::use_faulty_disk).collect(),
             false => Vec::new(),
         };
-        ProcessCluster { nodes, network, clocks, disks, administrator: Identity::default(), data }
+        ProcessCluster { nodes, controllers, network, clocks, disks, administrator: Identity::default(), data }
     }
 
     /// Gives the nodes the settings of a protection for their next starts. Returns the authority
@@ -176,7 +182,7 @@ impl ProcessCluster {
     /// The nodes have networks of their own: there is none for another one.
     pub fn add_broker(&mut self) -> &mut ProcessNode {
         assert!(self.network.is_none(), "the network has no place for another node");
-        let id = self.nodes.len() as i32 + 1;
+        let id = self.all_nodes().count() as i32 + 1;
         let first = &self.nodes[0];
         let SocketAddr::V4(address) = first.client_address else { panic!("nodes have IPv4 addresses") };
         let [a, b, c, _] = address.ip().octets();
@@ -191,6 +197,16 @@ impl ProcessCluster {
         self.nodes.push(node);
         let last = self.nodes.len() - 1;
         &mut self.nodes[last]
+    }
+
+    /// The brokers and the dedicated controllers.
+    pub fn all_nodes(&self) -> impl Iterator<Item = &ProcessNode> {
+        self.nodes.iter().chain(&self.controllers)
+    }
+
+    /// How often a controller has become active so far. It is read from the logs, so cuts do not affect it.
+    pub fn controller_elections(&self) -> usize {
+        self.all_nodes().map(|node| node.lines_with(&["this controller is now active"]).len()).sum()
     }
 
     /// The `bootstrap.servers` for clients.
@@ -227,8 +243,7 @@ impl ProcessCluster {
     /// The directory cannot be written.
     pub fn keep_logs(&self, directory: &Path) -> std::io::Result<()> {
         std::fs::create_dir_all(directory)?;
-        self.nodes
-            .iter()
+        self.all_nodes()
             .try_for_each(|node| std::fs::write(directory.join(format!("node-{}.log", node.id)), node.output()))
     }
 
@@ -258,7 +273,11 @@ impl ProcessCluster {
     /// # Panics
     /// The cluster has no node with this id.
     pub fn node(&mut self, id: i32) -> &mut ProcessNode {
-        self.nodes.iter_mut().find(|n| n.id == id).expect("the node is one of the cluster's")
+        self.nodes
+            .iter_mut()
+            .chain(&mut self.controllers)
+            .find(|n| n.id == id)
+            .expect("the node is one of the cluster's")
     }
 
     /// The disk of a node, if the cluster has [`ClusterOptions::has_faulty_disks`].
@@ -299,6 +318,22 @@ impl ProcessCluster {
     }
 }
 
+/// Removes the nodes after the first `brokers`, and returns them as dedicated controllers. If there are none, all nodes
+/// keep both roles.
+fn split_roles(nodes: &mut Vec<ProcessNode>, brokers: usize, voters: &[String]) -> Vec<ProcessNode> {
+    if nodes.len() > brokers {
+        for (index, node) in nodes.iter_mut().enumerate() {
+            let listeners = node.setting("listeners").unwrap_or_default().to_owned();
+            let (client, controller) = listeners.split_once(',').expect("a node has two listeners");
+            let (role, listener) = if index < brokers { ("broker", client) } else { ("controller", controller) };
+            node.set("process.roles", role);
+            node.set("listeners", listener);
+            node.set("controller.quorum.voters", &voters[brokers..].join(","));
+        }
+    }
+    nodes.split_off(brokers)
+}
+
 /// The addresses of each node's listeners for clients and for controllers.
 fn addresses(network: Option<&NodeNetwork>, count: usize) -> Vec<(SocketAddr, SocketAddr)> {
     let loopback = loopback_network();
@@ -306,7 +341,7 @@ fn addresses(network: Option<&NodeNetwork>, count: usize) -> Vec<(SocketAddr, So
         Some(network) => {
             // No other process runs in the node's namespace, so all ports are free.
             let address = |port| SocketAddr::from((network.address(i as i32), port));
-            (address(19_092), address(19_093))
+            (address(NodeNetwork::BROKER_PORT), address(NodeNetwork::CONTROLLER_PORT))
         }
         None => {
             let host = Ipv4Addr::new(127, loopback.0, loopback.1, i as u8);

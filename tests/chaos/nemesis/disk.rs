@@ -114,7 +114,7 @@ impl Nemesis<'_> {
 
     /// Creates a topic, so that the controllers write to the metadata log. Returns how long that
     /// took.
-    fn create_topic_beside(&mut self) -> Duration {
+    pub(super) fn create_topic_beside(&mut self) -> Duration {
         let begun = Instant::now();
         self.cluster.tools().create_topic(&format!("beside-{}", self.random.random::<u32>()), 1, 2);
         begun.elapsed()

@@ -8,7 +8,8 @@ use raftsman_types::ErrorCode;
 use raftsman_testkit::{try_wait_until, try_wait_until_some};
 
 use super::{Nemesis, WAIT_TIMEOUT};
-use crate::chaos::workload::short_timeout;
+use crate::chaos::fault::Target;
+use crate::chaos::workload::{Waits, short_timeout};
 
 const TOPIC_RESOURCE: i8 = 2;
 /// The feature that enables records which released versions cannot replay.
@@ -53,6 +54,59 @@ impl Nemesis<'_> {
             }
         }
         self.restart_in_turn()?;
+        self.check_health().map(|()| format!("upgraded and restarted {ids:?}"))
+    }
+
+    /// Upgrades each node in turn, finalizes nothing, and downgrades each node in turn. In every mixed cluster, each
+    /// version becomes the active controller, and must serve the clients and the admin requests of every node.
+    pub(super) fn upgrade_and_roll_back(&mut self, waits: &Waits) -> Result<String, String> {
+        let ids: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
+        let released = self.cluster.nodes[0].program().cloned();
+        for (direction, program) in [("up", None), ("down", released)] {
+            for index in 0..ids.len() {
+                let node = self.cluster.node(ids[index]);
+                node.stop(WAIT_TIMEOUT);
+                node.run_program(program.clone());
+                node.start();
+                self.wait_for_full_isr()?;
+                let (changed, unchanged) = ids.split_at(index + 1);
+                for version in [changed, unchanged].into_iter().filter(|nodes| !nodes.is_empty()) {
+                    let active = self.activate_one_of(version)?;
+                    for node in &self.cluster.nodes {
+                        let name = format!("{direction}-{index}-active-{active}-asked-{}", node.id);
+                        self.administer(&node.client_address.to_string(), &name)?;
+                    }
+                    waits.wait_for_every_lane(WAIT_TIMEOUT)?;
+                }
+            }
+        }
+        self.check_health().map(|()| format!("upgraded and downgraded {ids:?}"))
+    }
+
+    /// Makes one of these nodes of three the active controller, and returns it.
+    fn activate_one_of(&mut self, wanted: &[i32]) -> Result<i32, String> {
+        for _ in 0..5 {
+            let first = self.one(Target::Controller)?;
+            if wanted.contains(&first) {
+                return Ok(first);
+            }
+            self.cluster.node(first).stop(WAIT_TIMEOUT);
+            // The stopped node misses this record, so it cannot win the next election.
+            self.create_topic_beside();
+            let second = self.one(Target::Controller)?;
+            if !wanted.contains(&second) {
+                self.cluster.node(second).kill();
+                self.cluster.node(first).start();
+                self.create_topic_beside();
+            }
+            self.cluster.start_nodes();
+            self.wait_for_full_isr()?;
+        }
+        Err(format!("none of {wanted:?} stays the active controller"))
+    }
+
+    /// Waits until the cluster is healthy, and checks that no node was ever taken for stale.
+    fn check_health(&self) -> Result<(), String> {
         let tools = self.cluster.tools();
         let healthy = try_wait_until("a healthy cluster", WAIT_TIMEOUT, || tools.run("health", &[]).is_ok());
         for node in &self.cluster.nodes {
@@ -60,7 +114,7 @@ impl Nemesis<'_> {
                 return Err(format!("node {} has raised a false alarm: {line}", node.id));
             }
         }
-        healthy.map(|()| format!("upgraded and restarted {ids:?}"))
+        healthy
     }
 
     /// Asks an upgraded node to finalize the level of new records, and checks whether that is

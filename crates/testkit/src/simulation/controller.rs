@@ -5,9 +5,11 @@ use std::time::Duration;
 use raftsman_controller::actor::{
     Actor, ActorConfig, Effect, Event as ActorEvent, PendingDecision, RequestId, Severity,
 };
-use raftsman_controller::decide::{ClusterSettings, LoadFigures, Request, propose_moves};
+use raftsman_controller::decide::{
+    ClusterSettings, Controllers, KafkaRequest, LoadFigures, NodeSurvey, Request, propose_moves,
+};
 use raftsman_controller::heartbeat::{ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
-use raftsman_metadata::{MetadataEntry, MetadataImage};
+use raftsman_metadata::{MetadataEntry, MetadataImage, features};
 use raftsman_replica::Clock;
 use raftsman_types::{BrokerId, MonotonicTime};
 use rand::SeedableRng;
@@ -32,6 +34,7 @@ const STORE_CHECKS: Duration = Duration::from_millis(100);
 pub(crate) struct ControllerSetup {
     pub node: i32,
     pub life: u64,
+    pub voters: Vec<BrokerId>,
     pub clock: Arc<NodeClock>,
     pub seed: u64,
     pub session_timeout: Duration,
@@ -223,7 +226,17 @@ impl ControllerProcess {
         }
     }
 
-    fn ask(&mut self, connection: ConnectionId, request: Request, env: &mut Environment) {
+    fn ask(&mut self, connection: ConnectionId, mut request: Request, env: &mut Environment) {
+        if let Request::Forwarded(forwarded) = &mut request
+            && matches!(forwarded.request, KafkaRequest::AlterMaintenance(_))
+        {
+            // The worst case: every failed node has responded just before its failure.
+            forwarded.survey = Some(NodeSurvey {
+                responsive_brokers: self.feed.image.brokers.keys().copied().collect(),
+                responsive_voters: self.setup.voters.clone(),
+                missing_voters: Vec::new(),
+            });
+        }
         let id = RequestId(env.next_number());
         self.asks.insert(id, connection);
         self.step(ActorEvent::Request { id, request }, env);
@@ -279,6 +292,7 @@ impl ControllerProcess {
                 self.probes.insert(connection, probe);
                 self.set_timer(env, probe_timeout(self.setup.session_timeout), NodeTimer::ProbeGivenUp(probe));
             }
+            Effect::TransferLeadership => self.raft.transfer_leadership(self.now()),
             Effect::PlanMoves(image) => {
                 let moves = propose_moves(&image, &LoadFigures::default());
                 self.step(ActorEvent::MovesPlanned(moves), env);
@@ -386,6 +400,8 @@ impl ControllerProcess {
         }
         self.leads = term;
         if term.is_some() {
+            let voters = self.setup.voters.iter().map(|id| (*id, Some(features::supported())));
+            self.step(ActorEvent::ControllersSurveyed(Controllers(voters.collect())), env);
             self.step(ActorEvent::LeadershipGained, env);
         }
     }

@@ -23,7 +23,7 @@ mod shrink;
 mod world;
 
 pub use invariants::Violation;
-pub use run::{RunReport, run};
+pub use run::{Failover, RunReport, run};
 pub use scenario::topics::Cleanup;
-pub use scenario::{Fault, Scenario};
+pub use scenario::{Fault, LastingFault, Scenario};
 pub use shrink::{shrink, shrink_by, smaller_scenarios};

@@ -1,8 +1,20 @@
+use std::time::Duration;
+
 use raftsman_log::sim::PairCoverage;
 
 use super::invariants::Violation;
 use super::scenario::Scenario;
 use super::world::World;
+
+/// What a lasting fault has cost.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Failover {
+    /// The longest time without an acknowledgement in one partition.
+    pub longest_stall: Duration,
+    pub controller_elections: u64,
+    /// The most new leader epochs in one partition.
+    pub leader_elections: i32,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunReport {
@@ -18,6 +30,8 @@ pub struct RunReport {
     pub blocks_read: u64,
     pub undeletes: usize,
     pub demotions: usize,
+    /// Set if a lasting fault has begun.
+    pub failover: Option<Failover>,
     /// How many times a broker has returned with old data.
     pub rollbacks: usize,
     /// Corrupt segments that brokers have repaired.
@@ -50,6 +64,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         blocks_read: world.env.bucket.blocks_read,
         undeletes: world.observer.undeletes,
         demotions: world.observer.demotions,
+        failover: world.lasting.as_ref().map(|lasting| lasting.failover),
         rollbacks: world.old_data.count,
         repairs: world.repairs.values().sum(),
         coverage: if scenario.unclean { PairCoverage::default() } else { world.observer.coverage() },

@@ -39,6 +39,10 @@ pub fn shrink_by(
 /// All scenarios that are one step smaller, the largest reductions first.
 pub fn smaller_scenarios(scenario: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
+    if scenario.lasting.is_some() {
+        // It has one fault, and its limits assume its layout.
+        return candidates;
+    }
     let mut less = |change: &dyn Fn(&mut Scenario)| {
         let mut candidate = scenario.clone();
         change(&mut candidate);

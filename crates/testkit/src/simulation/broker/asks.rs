@@ -86,6 +86,16 @@ impl Asks {
         })
     }
 
+    /// The controller that is believed to be active, or else the next after `last`. A controller that has just failed
+    /// is therefore tried last.
+    pub fn target_after(&self, last: i32) -> i32 {
+        self.active.or_else(|| self.controllers.iter().copied().find(|id| *id > last)).unwrap_or(self.controllers[0])
+    }
+
+    pub fn active(&self) -> Option<i32> {
+        self.active
+    }
+
     pub fn on_response(&mut self, controller: i32) {
         self.active = Some(controller);
     }

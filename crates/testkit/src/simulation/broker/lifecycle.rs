@@ -35,6 +35,8 @@ pub(super) struct Lifecycle {
     pub wants_shutdown: bool,
     pub may_shut_down: bool,
     session: Option<ControllerSession>,
+    /// The controller of the latest session.
+    controller: i32,
     heartbeats_run: bool,
     heartbeat_due: Option<MonotonicTime>,
     /// How late the heartbeat timer fired, until that is reported.
@@ -60,6 +62,7 @@ impl Lifecycle {
             wants_shutdown: false,
             may_shut_down: false,
             session: None,
+            controller: 0,
             heartbeats_run: false,
             heartbeat_due: None,
             scheduling_delay: None,
@@ -135,8 +138,15 @@ impl BrokerProcess {
         self.open_session(env);
     }
 
+    pub(super) fn reopen_session(&mut self, env: &mut Environment) {
+        if self.lifecycle.registered && self.lifecycle.session.is_none() {
+            self.open_session(env);
+        }
+    }
+
     fn open_session(&mut self, env: &mut Environment) {
-        let target = self.asks.target();
+        let target = self.asks.target_after(self.lifecycle.controller);
+        self.lifecycle.controller = target;
         let connection = env.dial(self.me(), self.setup.life, Endpoint::Controller(target));
         let last_reply = self.now();
         self.lifecycle.session =
@@ -153,7 +163,7 @@ impl BrokerProcess {
                 self.replicas.manager().resend_log_reports();
                 self.beat(env);
             }
-            EndEvent::NotConnected { .. } | EndEvent::Closed => self.session_lost(),
+            EndEvent::NotConnected { .. } | EndEvent::Closed => self.session_lost(env),
             EndEvent::Frame(Frame::HeartbeatReply(reply)) => {
                 session.last_reply = now;
                 let connection = session.connection;
@@ -166,7 +176,7 @@ impl BrokerProcess {
                     }
                     _ => {
                         env.close(connection, self.me());
-                        return self.session_lost();
+                        return self.session_lost(env);
                     }
                 }
                 if let Some(Endpoint::Controller(controller)) = env.peer(connection, self.me()) {
@@ -180,6 +190,7 @@ impl BrokerProcess {
                     };
                     self.replicas.on_controller_response(sent, &response);
                 }
+                self.expect_metadata(reply.metadata_version, env);
                 self.lifecycle.unfenced = !reply.fenced;
                 self.lifecycle.may_shut_down |= reply.may_shut_down;
             }
@@ -195,8 +206,9 @@ impl BrokerProcess {
         self.register(env);
     }
 
-    /// Drops the session. The next heartbeat looks for another controller.
-    fn session_lost(&mut self) {
+    /// Drops the session. The next controller is tried after a backoff.
+    fn session_lost(&mut self, env: &mut Environment) {
+        self.set_timer(env, RETRY, NodeTimer::OpenSession);
         self.lifecycle.session = None;
         self.asks.disproved();
     }
@@ -213,7 +225,7 @@ impl BrokerProcess {
             None => self.open_session(env),
             Some(session) if now.since(session.last_reply) > self.setup.session_timeout => {
                 env.close(session.connection, self.me());
-                self.session_lost();
+                self.session_lost(env);
                 self.open_session(env);
             }
             Some(_) => self.beat(env),
@@ -237,6 +249,7 @@ impl BrokerProcess {
             generations: self.replicas.manager().generations(),
             logs: Vec::new(),
             delays: self.delays(),
+            condition: self.replicas.manager().condition(),
         };
         let me = self.me();
         let Some(session) = self.lifecycle.session.as_mut().filter(|session| session.stands) else { return };
@@ -261,7 +274,7 @@ impl BrokerProcess {
         let manager = self.replicas.manager();
         let flush_ms = manager.take_longest_flush().map(|took| took.as_millis() as u32);
         let scheduling_ms = self.lifecycle.scheduling_delay.take().map(|delay| delay.as_millis() as u32);
-        if manager.is_comparable() { Delays { flush_ms, scheduling_ms } } else { Delays::default() }
+        Delays { flush_ms, scheduling_ms }
     }
 
     pub(super) fn ask_for_isr(&mut self, env: &mut Environment) {

@@ -8,6 +8,8 @@ use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{EndEvent, Endpoint, Frame, NodeTimer};
 
 const REDIAL: Duration = Duration::from_millis(30);
+/// How long the stream from a standby controller may lag, as in the product.
+const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 
 impl BrokerProcess {
     /// Subscribes to the metadata at any controller, from the version that this broker has.
@@ -16,6 +18,22 @@ impl BrokerProcess {
             && let Some(target) = env.choose(&self.setup.controllers).copied()
         {
             self.watch = Some(env.dial(self.me(), self.setup.life, Endpoint::Controller(target)));
+        }
+    }
+
+    /// Notes the version that the active controller has reported.
+    pub(super) fn expect_metadata(&self, version: u64, env: &mut Environment) {
+        if self.watched.version < version {
+            self.set_timer(env, OUTDATED_AFTER, NodeTimer::MetadataDue(version));
+        }
+    }
+
+    /// Switches to the active controller if the stream has not delivered a version.
+    pub(super) fn metadata_is_due(&mut self, version: u64, env: &mut Environment) {
+        let (Some(watch), Some(active)) = (self.watch, self.asks.active().map(Endpoint::Controller)) else { return };
+        if self.watched.version < version && env.peer(watch, self.me()) != Some(active) {
+            env.close(watch, self.me());
+            self.watch = Some(env.dial(self.me(), self.setup.life, active));
         }
     }
 

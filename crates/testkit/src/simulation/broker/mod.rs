@@ -27,7 +27,6 @@ use std::time::Duration;
 use raftsman_controller::decide::{Forwarded, KafkaRequest, Request};
 use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{Durability, MetadataImage};
-use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_replica::sim::{AcceptedStream, Cleaning, Flush, IsrRequest, SteppedReplicas};
 use raftsman_replica::{Clock, OpenError, RejectedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, Caller, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
@@ -56,7 +55,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
-const UNREGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
+const ADMIN_TIMEOUT: Duration = Duration::from_millis(2000);
 
 #[derive(Debug, Clone)]
 pub(crate) struct BrokerSetup {
@@ -226,12 +225,11 @@ impl BrokerProcess {
         }
     }
 
-    /// Asks the controller to unregister a broker, as an administrator would. Ignores the response.
-    pub fn unregister(&mut self, broker: BrokerId, env: &mut Environment) {
-        let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
+    /// Forwards an administrator's request to the controller. Ignores the response.
+    pub fn administer(&mut self, request: KafkaRequest, env: &mut Environment) {
         let (sender, caller) = (self.sender(), Caller::NODE);
-        let request = Request::Forwarded(Box::new(Forwarded { sender, caller, version: 0, request }));
-        self.ask(request, AskPurpose::Ignored, (UNREGISTER_TIMEOUT, false), env);
+        let request = Request::Forwarded(Box::new(Forwarded { sender, caller, version: 0, request, survey: None }));
+        self.ask(request, AskPurpose::Ignored, (ADMIN_TIMEOUT, false), env);
     }
 
     /// Stops cleanly: flushes everything and marks the directories as clean.
@@ -270,6 +268,8 @@ impl BrokerProcess {
             NodeTimer::Clean => self.clean(env),
             NodeTimer::MoveReplicas => self.move_replicas(env),
             NodeTimer::Heartbeat => self.heartbeat_is_due(env),
+            NodeTimer::OpenSession => self.reopen_session(env),
+            NodeTimer::MetadataDue(version) => self.metadata_is_due(version, env),
             NodeTimer::Register => self.register(env),
             NodeTimer::Publish => self.publish(env),
             NodeTimer::FollowMetadata => self.follow_metadata(env),

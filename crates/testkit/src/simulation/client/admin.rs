@@ -236,7 +236,7 @@ impl Admin {
 /// The broker that forwards the request fills in its own id and epoch.
 fn forwarded(version: i16, request: KafkaRequest) -> Request {
     let sender = BrokerReference { broker: BrokerId(-1), broker_epoch: BrokerEpoch::NONE };
-    Request::Forwarded(Box::new(Forwarded { sender, caller: Caller::NODE, version, request }))
+    Request::Forwarded(Box::new(Forwarded { sender, caller: Caller::NODE, version, request, survey: None }))
 }
 
 fn create(plans: Vec<TopicPlan>, written: bool) -> Request {

@@ -16,6 +16,7 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
 use super::bucket::BucketEvent;
+use super::time::SimTime;
 use crate::simulation::raft::RaftMessage;
 
 /// The process at one end of a connection.
@@ -104,6 +105,8 @@ pub(crate) enum NodeTimer {
     Drain,
     Housekeeping,
     Heartbeat,
+    /// The broker tries the next controller for its heartbeats.
+    OpenSession,
     Register,
     Publish,
     /// A group commit completes.
@@ -117,6 +120,8 @@ pub(crate) enum NodeTimer {
     WriteBehind,
     AskAgain(u64),
     FollowMetadata,
+    /// The metadata stream should have delivered this version by now.
+    MetadataDue(u64),
     DialLeader(BrokerId),
     Retry(BrokerId),
     AskGivenUp(u64),
@@ -337,6 +342,18 @@ pub(crate) enum NemesisEvent {
     Resume(i32),
     /// Traffic from one machine to another is unblocked.
     Unblock(i32, i32),
+    /// A machine can connect to a listener again.
+    UnblockPort(i32, Endpoint),
+    /// A node's link fails, this many more times.
+    Flap { node: i32, flaps: u64 },
+    /// A broker's port is blocked until the given time, once the process with this `life` has ended.
+    BlockAfterStop { node: i32, life: u64, until: SimTime },
+    /// A full disk has space again.
+    FreeSpace(i32),
+    /// A node's maintenance should end.
+    EndMaintenance(i32),
+    /// Requests to start or stop maintenance are sent, unless they have taken effect.
+    RequestMaintenance,
     /// The cuts of a broker are removed.
     Mend(i32),
     /// Paused controllers resume.

@@ -12,7 +12,7 @@ pub(crate) const FIRST_PORT: u16 = 9000;
 /// The timeout for a dial that gets no response.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a peer may be silent before its connections break.
-const KEEP_ALIVE: Duration = Duration::from_millis(1200);
+const KEEP_ALIVE: Duration = Duration::from_millis(1500);
 /// A frame that cannot get through is tried again this often.
 const RETRANSMISSION: Duration = Duration::from_millis(40);
 
@@ -21,6 +21,8 @@ const RETRANSMISSION: Duration = Duration::from_millis(40);
 pub(crate) struct Network {
     /// Blocked directions, from one machine to another.
     pub blocked: BTreeSet<(i32, i32)>,
+    /// Machines with a listener that they cannot connect to. Connections in the other direction work.
+    pub blocked_ports: BTreeSet<(i32, Endpoint)>,
     /// Cuts between processes on machines that reach each other.
     pub cuts: Cuts,
     /// The endpoints that accept connections, with the `life` of their process.
@@ -86,7 +88,10 @@ impl Environment {
         let (from, to) = (connection.ends[0].at, connection.ends[1].at);
         let life = connection.ends[0].life;
         let blocked = &network.blocked;
-        let cut = is_blocked(blocked, from, to) || is_blocked(blocked, to, from) || network.cuts.stop_dial(from, to);
+        let cut = is_blocked(blocked, from, to)
+            || is_blocked(blocked, to, from)
+            || network.cuts.stop_dial(from, to)
+            || network.blocked_ports.contains(&connection.port());
         let (what, wait) = if cut || network.powered_off.contains(&to.host()) {
             let wait = (connection.dialled_at + CONNECT_TIMEOUT) - now;
             (EndEvent::NotConnected { rejected: false }, wait)
@@ -127,11 +132,13 @@ impl Environment {
         let side = usize::from(!from_dialler);
         let connection = self.network.connections.get_mut(&id)?;
         let (from, to) = (connection.ends[side].at, connection.ends[1 - side].at);
+        let port = connection.port();
         let way = &mut connection.directions[side];
         way.arrival_is_due = false;
         let (ready_at, frame) = way.frames.front()?;
         // A paused process reads nothing, so its frames wait in the kernel.
         let held = is_blocked(&self.network.blocked, from, to)
+            || self.network.blocked_ports.contains(&port)
             || self.network.paused.contains(&to.host())
             || self.network.cuts.stop_frame(from, to, frame);
         let next = if *ready_at > now {
@@ -231,6 +238,14 @@ impl Environment {
         }
     }
 
+    /// Blocks the connections from a machine to a listener. They break when their ends notice.
+    pub fn block_port(&mut self, from: i32, to: Endpoint) {
+        if self.network.blocked_ports.insert((from, to)) {
+            let wait = KEEP_ALIVE + self.delay();
+            self.after(wait, Event::KeepAlive(from, to.host()));
+        }
+    }
+
     /// Marks a process as paused. Its peers may notice.
     pub fn paused(&mut self, host: i32) {
         self.network.paused.insert(host);
@@ -245,12 +260,13 @@ impl Environment {
             let of_it = |c: &Connection| c.ends.iter().any(|end| end.at.host() == one);
             network.connections.iter().filter(|(_, c)| stopped && of_it(c)).map(|(id, _)| *id).collect()
         } else {
-            let cut = network.blocked.contains(&(one, other));
+            let is_cut =
+                |c: &Connection| network.blocked.contains(&(one, other)) || network.blocked_ports.contains(&c.port());
             let between = |c: &Connection| {
                 let hosts = [c.ends[0].at.host(), c.ends[1].at.host()];
                 hosts == [one, other] || hosts == [other, one]
             };
-            network.connections.iter().filter(|(_, c)| cut && between(c)).map(|(id, _)| *id).collect()
+            network.connections.iter().filter(|(_, c)| is_cut(c) && between(c)).map(|(id, _)| *id).collect()
         };
         for id in ids {
             self.break_connection(id);
@@ -278,7 +294,9 @@ impl Environment {
 
     /// Sends a datagram, which may be lost, late or repeated.
     pub fn send_raft(&mut self, from: i32, to: i32, message: &RaftMessage) {
-        if self.network.blocked.contains(&(from, to)) {
+        let (dialler, listener) = if message.is_response { (to, from) } else { (from, to) };
+        let port = (dialler, Endpoint::Controller(listener));
+        if self.network.blocked.contains(&(from, to)) || self.network.blocked_ports.contains(&port) {
             return;
         }
         let lost = self.network.lost_one_in;
@@ -299,6 +317,11 @@ fn is_blocked(blocked: &BTreeSet<(i32, i32)>, from: Endpoint, to: Endpoint) -> b
 }
 
 impl Connection {
+    /// The machine that has dialled, and the listener.
+    fn port(&self) -> (i32, Endpoint) {
+        (self.ends[0].at.host(), self.ends[1].at)
+    }
+
     fn side(&self, at: Endpoint) -> usize {
         usize::from(self.ends[0].at != at)
     }

@@ -34,6 +34,9 @@ pub(crate) trait SimRaft: fmt::Debug {
     /// Proposes an entry. Exactly one [`RaftOutput::Proposed`] follows, unless the process ends.
     fn propose(&mut self, now: MonotonicTime, proposal: ProposalId, entry: MetadataEntry);
 
+    /// Transfers the leadership to a responsive voter, if this node leads and there is one.
+    fn transfer_leadership(&mut self, now: MonotonicTime);
+
     /// Takes the outputs since the last call, in order.
     fn outputs(&mut self) -> Vec<RaftOutput>;
 
@@ -89,11 +92,13 @@ pub(crate) struct RaftMessage {
     pub label: &'static str,
     /// Distinguishes messages of one kind, for traces.
     pub mark: i64,
+    /// A response uses a connection that its receiver has opened.
+    pub is_response: bool,
 }
 
 impl RaftMessage {
-    pub fn new<M: Any + Send + Sync>(label: &'static str, mark: i64, body: M) -> RaftMessage {
-        RaftMessage { body: Arc::new(body), label, mark }
+    pub fn new<M: Any + Send + Sync>(label: &'static str, mark: i64, is_response: bool, body: M) -> RaftMessage {
+        RaftMessage { body: Arc::new(body), label, mark, is_response }
     }
 
     /// The message, if it is of that type.

@@ -1,3 +1,5 @@
+mod election;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
@@ -11,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::disk::RaftDisk;
-use super::message::{LogEntry, Snapshot, StandInMessage};
+use super::message::{Ballot, LogEntry, Snapshot, StandInMessage};
 use super::state::HardState;
 use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
@@ -21,11 +23,13 @@ const MIN_ELECTION_MS: u64 = 250;
 const MAX_ELECTION_MS: u64 = 400;
 /// A leader without responses from a majority for this long reports that it no longer leads.
 const QUORUM_SILENCE: Duration = Duration::from_millis(800);
+/// Such a leader sends heartbeats only this often, so that the leases of its followers expire.
+const QUORUM_LOSS_PROBE: Duration = Duration::from_millis(700);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(2000);
 const ENTRIES_AT_ONCE: usize = 20;
 
-/// A small, deterministic Raft: votes, terms and log on the simulated disk, snapshots, no change of
-/// members. It stands in for openraft behind [`SimRaft`].
+/// A small, deterministic Raft: votes, terms and log on the simulated disk, snapshots, pre-vote, check-quorum and
+/// leadership transfer, but no change of members. It stands in for openraft behind [`SimRaft`].
 #[derive(Debug)]
 pub(crate) struct StandInRaft {
     id: i32,
@@ -38,6 +42,8 @@ pub(crate) struct StandInRaft {
     image: MetadataImage,
     deadline: MonotonicTime,
     leader_heard: Option<MonotonicTime>,
+    /// A requested leadership transfer waits for a successor until this time.
+    transfer_until: Option<MonotonicTime>,
     /// Open proposals by the index and term of their entries, with their deadlines.
     open: BTreeMap<(u64, u64), (ProposalId, MonotonicTime)>,
     outputs: Vec<RaftOutput>,
@@ -50,6 +56,7 @@ pub(crate) struct StandInRaft {
 #[derive(Debug)]
 enum RaftRole {
     Follower,
+    PreCandidate { votes: BTreeSet<i32> },
     Candidate { votes: BTreeSet<i32> },
     Leader { peers: BTreeMap<i32, PeerProgress> },
 }
@@ -87,6 +94,7 @@ impl StandInRaft {
             image,
             deadline: now,
             leader_heard: None,
+            transfer_until: None,
             open: BTreeMap::new(),
             outputs: Vec::new(),
             said_leads: None,
@@ -124,7 +132,8 @@ impl StandInRaft {
 
     fn send(&mut self, to: i32, message: StandInMessage) {
         let (label, mark) = (message.label(), message.term() as i64);
-        self.outputs.push(RaftOutput::Send { to, message: RaftMessage::new(label, mark, message) });
+        let message = RaftMessage::new(label, mark, message.is_response(), message);
+        self.outputs.push(RaftOutput::Send { to, message });
     }
 
     fn enter_term(&mut self, term: u64, voted_for: Option<i32>) {
@@ -142,6 +151,7 @@ impl StandInRaft {
             }
         }
         self.role = RaftRole::Follower;
+        self.transfer_until = None;
         self.await_leader(now);
     }
 
@@ -150,31 +160,6 @@ impl StandInRaft {
             self.said_leads = term;
             self.outputs.push(RaftOutput::Leads(term));
         }
-    }
-
-    fn stand_for_election(&mut self, now: MonotonicTime) {
-        self.enter_term(self.state.term + 1, Some(self.id));
-        self.role = RaftRole::Candidate { votes: BTreeSet::from([self.id]) };
-        self.await_leader(now);
-        let (term, last_index, last_term) = (self.state.term, self.state.last_index(), self.state.last_term());
-        for peer in self.peers() {
-            self.send(peer, StandInMessage::RequestVote { term, last_index, last_term });
-        }
-        self.count_votes(now);
-    }
-
-    fn count_votes(&mut self, now: MonotonicTime) {
-        let RaftRole::Candidate { votes } = &self.role else { return };
-        if votes.len() < self.majority() {
-            return;
-        }
-        let next = self.state.last_index() + 1;
-        let peers =
-            self.peers().into_iter().map(|peer| (peer, PeerProgress { next, matched: 0, heard: now })).collect();
-        self.role = RaftRole::Leader { peers };
-        self.append(LogEntry { term: self.state.term, entry: None });
-        self.replicate(now);
-        self.say_leads(Some(self.state.term));
     }
 
     fn append(&mut self, entry: LogEntry) {
@@ -252,22 +237,6 @@ impl StandInRaft {
         self.state.snapshot = snapshot;
         let outcome = self.disk.rewrite(&self.state);
         self.written(outcome);
-    }
-
-    fn vote_requested(&mut self, now: MonotonicTime, from: i32, term: u64, last_index: u64, last_term: u64) {
-        let leased = matches!(self.role, RaftRole::Leader { .. })
-            || self.leader_heard.is_some_and(|at| now.since(at) < Duration::from_millis(MIN_ELECTION_MS));
-        let up_to_date = (last_term, last_index) >= (self.state.last_term(), self.state.last_index());
-        let free = term > self.state.term || self.state.voted_for.is_none_or(|voted| voted == from);
-        let granted = term >= self.state.term && free && up_to_date && !leased;
-        if granted {
-            self.step_down(now);
-            if (self.state.term, self.state.voted_for) != (term, Some(from)) {
-                self.enter_term(term, Some(from));
-            }
-        }
-        let term = self.state.term;
-        self.send(from, StandInMessage::Vote { term, granted });
     }
 
     fn leader_speaks(&mut self, now: MonotonicTime, term: u64) {
@@ -351,6 +320,7 @@ impl StandInRaft {
         if behind {
             self.replicate(now);
         }
+        self.transfer_to(now, from);
     }
 
     fn is_silent(&self, now: MonotonicTime) -> bool {
@@ -365,21 +335,11 @@ impl SimRaft for StandInRaft {
         let Some(message) = message.body::<StandInMessage>().cloned() else { return };
         let term = message.term();
         match message {
-            StandInMessage::RequestVote { term, last_index, last_term } => {
-                self.vote_requested(now, from, term, last_index, last_term);
+            StandInMessage::RequestVote { term, ballot, last_index, last_term } => {
+                self.vote_requested(now, from, (term, ballot), (last_term, last_index));
             }
-            StandInMessage::Vote { granted, .. } => {
-                if term > self.state.term {
-                    self.enter_term(term, None);
-                    self.step_down(now);
-                } else if term == self.state.term
-                    && granted
-                    && let RaftRole::Candidate { votes } = &mut self.role
-                {
-                    votes.insert(from);
-                    self.count_votes(now);
-                }
-            }
+            StandInMessage::Vote { ballot, granted, .. } => self.vote_received(now, from, (term, ballot), granted),
+            StandInMessage::TimeoutNow { .. } if term == self.state.term => self.stand(now, Ballot::Transfer),
             StandInMessage::Append { .. } | StandInMessage::Install { .. } if term < self.state.term => {
                 let term = self.state.term;
                 self.send(from, StandInMessage::Appended { term, matched: None, hint: 0 });
@@ -399,7 +359,7 @@ impl SimRaft for StandInRaft {
             StandInMessage::Appended { matched, hint, .. } if term == self.state.term => {
                 self.appended(now, from, matched, hint);
             }
-            StandInMessage::Appended { .. } => {}
+            StandInMessage::Appended { .. } | StandInMessage::TimeoutNow { .. } => {}
         }
     }
 
@@ -418,8 +378,11 @@ impl SimRaft for StandInRaft {
             self.replicate(now);
             let leads = (!self.is_silent(now)).then_some(self.state.term);
             self.say_leads(leads);
+            if leads.is_none() {
+                self.deadline = now + QUORUM_LOSS_PROBE;
+            }
         } else {
-            self.stand_for_election(now);
+            self.stand(now, Ballot::PreVote);
         }
     }
 
@@ -435,6 +398,11 @@ impl SimRaft for StandInRaft {
         self.append(LogEntry { term: self.state.term, entry: Some(Arc::new(entry)) });
         let key = (self.state.last_index(), self.state.term);
         self.open.insert(key, (proposal, now + PROPOSAL_TIMEOUT));
+        self.replicate(now);
+    }
+
+    fn transfer_leadership(&mut self, now: MonotonicTime) {
+        self.transfer_until = Some(now + Duration::from_millis(MAX_ELECTION_MS));
         self.replicate(now);
     }
 

@@ -67,6 +67,26 @@ pub enum Fault {
     LoseSegments,
     /// Some indexes, producer snapshots and checkpoint files disappear or get a flipped bit.
     CorruptSideFiles,
+    /// One machine cannot connect to another's broker port. All other connections work.
+    BlockBrokerPort,
+    /// One machine cannot connect to another's controller port.
+    BlockControllerPort,
+    /// No other node can connect to a node's broker port.
+    UnreachableBroker,
+    /// No other node can connect to a node's controller port.
+    UnreachableController,
+    /// Neither nodes nor clients can connect to a node. Its own connections work.
+    UnreachableNode,
+    /// A broker restarts, and nobody can connect to its node afterwards, as behind a stale DNS cache.
+    ReturnUnreachable,
+    /// A machine is cut off from the machines of all other brokers.
+    CutFromBrokers,
+    /// A machine is cut off from the other nodes for 2 of every 5 seconds.
+    Flap,
+    /// A broker's log directories have no free space.
+    FullDisk,
+    /// An administrator starts a node's maintenance, and stops it later.
+    Maintenance,
 }
 
 impl Fault {
@@ -82,6 +102,23 @@ impl Fault {
 
     /// The faults that a broker has to repair. They hit running and stopped brokers.
     pub const CORRUPTION: &[Fault] = &[Fault::FlipBit, Fault::LoseSegments, Fault::CorruptSideFiles];
+
+    /// The faults of [`Fault::ALL`] that block all traffic between some machines.
+    pub const CUTS: &[Fault] = &[Fault::CutOneWay, Fault::CutPair, Fault::CutFromPeers, Fault::Isolate];
+
+    /// The faults that leave a node running, but unable to serve.
+    pub const IMPAIRMENTS: &[Fault] = &[
+        Fault::BlockBrokerPort,
+        Fault::BlockControllerPort,
+        Fault::UnreachableBroker,
+        Fault::UnreachableController,
+        Fault::UnreachableNode,
+        Fault::ReturnUnreachable,
+        Fault::CutFromBrokers,
+        Fault::Flap,
+        Fault::FullDisk,
+        Fault::Maintenance,
+    ];
 
     /// All others, except for [`Fault::LongAbsence`].
     pub const ALL: &[Fault] = &[
@@ -122,6 +159,7 @@ impl FromStr for Fault {
             Fault::OLD_DATA,
             Fault::SLOW_NODES,
             Fault::CORRUPTION,
+            Fault::IMPAIRMENTS,
             &[Fault::LongAbsence],
         ]
         .concat();

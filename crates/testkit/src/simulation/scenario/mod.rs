@@ -2,9 +2,11 @@
 
 mod changelog;
 mod fault;
+mod lasting;
 pub(crate) mod topics;
 
 pub use fault::Fault;
+pub use lasting::LastingFault;
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,8 +24,13 @@ pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_millis(1000);
 pub struct Scenario {
     pub seed: u64,
     pub brokers: i32,
-    /// How many of the nodes are controllers, too.
+    /// The number of voters.
     pub controllers: i32,
+    /// Whether the controllers have machines of their own, on which only the network fails. Otherwise they share those
+    /// of the first brokers.
+    pub dedicated: bool,
+    /// A fault that stays in place while every partition must make progress.
+    pub lasting: Option<LastingFault>,
     /// The number of topics that are created at the start.
     pub topics: usize,
     /// The number of partitions of each topic.
@@ -90,6 +97,15 @@ impl Scenario {
         }
     }
 
+    /// The seed's own workload and some of its faults. Half of the faults are impairments, and they are far enough apart
+    /// for demotions to begin and end.
+    pub fn impaired(seed: u64) -> Scenario {
+        let plain = Scenario::from_seed(seed);
+        let some = |faults: &[Fault]| Vec::from_iter(faults.iter().copied().cycle().skip(seed as usize % 97).take(4));
+        let faults = [some(&plain.faults), some(Fault::IMPAIRMENTS)].concat();
+        Scenario { stormy: Duration::from_secs(20), fault_interval: Duration::from_secs(2), faults, ..plain }
+    }
+
     /// A random scenario without the changelog topic and without corruption.
     pub fn basic(seed: u64) -> Scenario {
         let mut rng = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0001);
@@ -113,6 +129,7 @@ impl Scenario {
         faults.extend(Fault::CONTROLLER_FAULTS.iter().filter(|_| newest.random_range(0..10) < controller_share));
         let mut old_data = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_000a);
         faults.extend(Fault::OLD_DATA.iter().filter(|_| old_data.random_range(0..3) == 0));
+        faults.extend(some_impairments(seed));
         let unclean = newest.random_range(0..16) == 0;
         let groups = if later.random_range(0..2) == 0 { later.random_range(1..3) } else { 0 };
         let transactional = if transactions.random_range(0..3) == 0 { transactions.random_range(1..5) } else { 0 };
@@ -134,6 +151,8 @@ impl Scenario {
             outlives_controllers: !unclean && newest.random_range(0..4) == 0,
             brokers: if rng.random_range(0..4) == 0 { 5 } else { 3 },
             controllers,
+            dedicated: false,
+            lasting: None,
             topics: rng.random_range(1..3),
             partitions: rng.random_range(1..3),
             producers: rng.random_range(1..4),
@@ -155,7 +174,20 @@ impl Scenario {
     }
 }
 
+/// Half of the seeds have none, so that the other faults stay frequent.
+fn some_impairments(seed: u64) -> Vec<Fault> {
+    let mut rng = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_000c);
+    let share = if rng.random_bool(0.5) { 0.4 } else { 0.0 };
+    Fault::IMPAIRMENTS.iter().copied().filter(|_| rng.random_bool(share)).collect()
+}
+
 impl Scenario {
+    /// The node ids of the controllers.
+    pub(crate) fn voters(&self) -> Vec<i32> {
+        let first = if self.dedicated { 101 } else { 1 };
+        (first..first + self.controllers).collect()
+    }
+
     /// Whether slowness is the only reason for a replica to leave an ISR.
     pub(crate) fn is_only_slow(&self) -> bool {
         let changes_replicas = self.reshapes || self.moves || self.outlives_controllers;
@@ -178,7 +210,7 @@ impl fmt::Display for Scenario {
         write!(
             f,
             "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
-             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} changelog={} faults={}",
+             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} dedicated={} lasting={} changelog={} faults={}",
             self.seed,
             self.brokers,
             self.controllers,
@@ -207,6 +239,8 @@ impl fmt::Display for Scenario {
             self.stormy.as_millis(),
             self.fault_interval.as_millis(),
             self.max_faults,
+            self.dedicated,
+            self.lasting.map(|fault| fault.to_string()).unwrap_or_default(),
             changelog.join(","),
             faults.join(",")
         )
@@ -229,6 +263,8 @@ impl FromStr for Scenario {
                 "seed" => {}
                 "brokers" => scenario.brokers = parse(key, value)?,
                 "controllers" => scenario.controllers = parse(key, value)?,
+                "dedicated" => scenario.dedicated = parse(key, value)?,
+                "lasting" => scenario.lasting = (!value.is_empty()).then(|| value.parse()).transpose()?,
                 "topics" => scenario.topics = parse(key, value)?,
                 "partitions" => scenario.partitions = parse(key, value)?,
                 "producers" => scenario.producers = parse(key, value)?,

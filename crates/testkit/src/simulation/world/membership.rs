@@ -1,5 +1,7 @@
 use std::time::Duration;
 
+use raftsman_controller::decide::KafkaRequest;
+use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_types::BrokerId;
 
 use super::World;
@@ -44,15 +46,18 @@ impl World {
             let (wait, life) = (self.env.millis(300, 4000), self.life(node));
             self.later(wait, NemesisEvent::Start { node, life });
         }
-        let runs = |id: &i32| self.nodes.get(id).is_some_and(|node| node.process.is_some() && node.backlog.is_none());
-        let up: Vec<i32> = nodes.into_iter().filter(runs).collect();
-        let Some(messenger) = self.env.choose(&up).copied() else { return };
+        let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: node });
+        let Some(messenger) = self.administer(request) else { return };
         self.env.trace.note(self.env.now(), "unregister", &[node.into(), messenger.into()]);
         self.env.trace.say(self.env.now(), || format!("broker {node} is unregistered by way of {messenger}"));
         self.unregistering.insert(node, (broker_epoch, self.env.now()));
-        let process = self.nodes.get_mut(&messenger).and_then(|node| node.process.as_mut());
-        if let Some(process) = process {
-            process.broker.unregister(BrokerId(node), &mut self.env);
-        }
+    }
+
+    /// Sends an administrator's request through some running broker, and returns that broker.
+    pub(super) fn administer(&mut self, request: KafkaRequest) -> Option<i32> {
+        let up = self.nodes.iter().filter(|(_, node)| node.process.is_some() && node.backlog.is_none());
+        let messenger = *self.env.choose(&Vec::from_iter(up.map(|(id, _)| *id)))?;
+        self.nodes.get_mut(&messenger)?.process.as_mut()?.broker.administer(request, &mut self.env);
+        Some(messenger)
     }
 }

@@ -3,8 +3,11 @@
 mod bucket;
 mod changelog;
 mod controller_faults;
+mod controllers;
 mod corruption;
 mod final_outage;
+mod impairments;
+mod lasting;
 mod membership;
 mod nemesis;
 mod node;
@@ -22,19 +25,20 @@ use raftsman_protocol::Str;
 use raftsman_replica::Acks;
 
 use self::final_outage::FinalOutage;
+use self::lasting::LastingRun;
 use self::node::SimNode;
 use self::old_data::OldData;
 use super::broker::BucketSettings;
 use super::client::{
     Admin, Client, ClientContext, Consumer, Deleter, Keys, Member, MemberSetup, Producer, ProducerSetup,
 };
+use super::controller::ControllerProcess;
 use super::environment::Environment;
 use super::environment::event::{ClientTimer, ConnectionId, EndEvent, Endpoint, Event, NemesisEvent, NodeTimer};
 use super::environment::time::SimTime;
 use super::environment::trace::Trace;
 use super::history::RunHistory;
 use super::invariants::{BUCKET_RULES, Checked, OFFSETS_TOPIC, ONE_LEADER, Observer, Violation};
-use super::raft::RaftMessage;
 use super::scenario::Scenario;
 use super::scenario::topics::{Cleanup, Tiering, TopicPlan};
 
@@ -48,6 +52,8 @@ pub(crate) struct World {
     pub scenario: Scenario,
     pub env: Environment,
     pub nodes: BTreeMap<i32, SimNode>,
+    /// The controllers that have machines of their own.
+    pub dedicated: BTreeMap<i32, ControllerProcess>,
     pub clients: BTreeMap<i32, Client>,
     pub observer: Observer,
     pub history: RunHistory,
@@ -55,6 +61,9 @@ pub(crate) struct World {
     pub faults_over: bool,
     /// The nodes that are short of CPU.
     pub starved: std::collections::BTreeSet<i32>,
+    /// The nodes whose maintenance was ever requested, and whether it should still go on.
+    pub maintenance: BTreeMap<i32, bool>,
+    pub lasting: Option<LastingRun>,
     pub final_outage: FinalOutage,
     pub faults_struck: u32,
     /// Nodes that lost power so far.
@@ -80,6 +89,9 @@ impl World {
         let mut world = World {
             env,
             nodes: BTreeMap::new(),
+            dedicated: BTreeMap::new(),
+            maintenance: BTreeMap::new(),
+            lasting: None,
             clients: BTreeMap::new(),
             observer: Observer::default(),
             history: RunHistory::default(),
@@ -98,10 +110,11 @@ impl World {
         };
         world.add_bucket();
         for id in 1..=world.scenario.brokers {
-            world.add_node(id, id <= world.scenario.controllers);
+            world.add_node(id, world.scenario.voters().contains(&id));
             let wait = world.env.millis(0, 300);
             world.later(wait, NemesisEvent::Start { node: id, life: 1 });
         }
+        world.start_dedicated_controllers();
         world.add_clients();
         world.later(Duration::from_millis(1500), NemesisEvent::Strike);
         world.reshape_later();
@@ -112,7 +125,7 @@ impl World {
         let (brokers, count) = (self.scenario.brokers, self.scenario.topics);
         let least = self.scenario.min_insync_least();
         let plan = |n| {
-            let min_insync = if self.env.one_in(4) { least } else { 2 };
+            let min_insync = if self.env.one_in(4) && self.scenario.lasting.is_none() { least } else { 2 };
             let plan = TopicPlan::new(format!("t{n}"), self.scenario.partitions, min_insync);
             if self.scenario.reconfigures && n == 0 {
                 return plan.living(Cleanup::Keys, &mut self.env);
@@ -161,6 +174,7 @@ impl World {
             next += 1;
             self.add_producer_of(next, &topics[..1]);
         }
+        next = self.add_progress_producers(next, &topics);
         next = self.add_groups(next, &kept);
         next = self.add_transactional(next);
         next = self.add_share_groups(next, &queues);
@@ -267,6 +281,7 @@ impl World {
         let mut rest_check = stormy_until;
         while let Some(event) = self.env.next() {
             let now = self.env.now();
+            self.check_lasting_fault()?;
             if !self.faults_over && now >= stormy_until {
                 self.end_faults();
             }
@@ -299,6 +314,7 @@ impl World {
         self.env.trace.say(self.env.now(), || "calm".to_owned());
         self.env.network.blocked.clear();
         self.env.network.cuts.mend_all();
+        self.end_impairments();
         self.network_well();
         self.resume_controllers();
         self.mend_bucket();
@@ -346,7 +362,9 @@ impl World {
             }
             Event::End { at, life, connection, what } => return self.end_event(at, life, connection, what),
             Event::KeepAlive(one, other) => self.env.keep_alive(one, other),
-            Event::Raft { to, from, message } => return self.raft_message(to, from, message),
+            Event::Raft { to, .. } => {
+                return self.set_aside(to, event).map_or(Ok(()), |event| self.controller_event(to, event));
+            }
             Event::Timer { node, life, what } => return self.timer(node, life, what),
             Event::Client { client, what } => {
                 if let Some(mut of_it) = self.clients.remove(&client) {
@@ -399,68 +417,26 @@ impl World {
         let Some(Event::End { what, .. }) = self.set_aside(id, Event::End { at, life, connection, what }) else {
             return Ok(());
         };
-        let what = match at {
-            Endpoint::Controller(_) => {
-                let event = Event::End { at, life, connection, what };
-                let Some(Event::End { what, .. }) = self.set_aside_for_controller(id, event) else { return Ok(()) };
-                what
-            }
-            _ => what,
-        };
+        if matches!(at, Endpoint::Controller(_)) {
+            return self.controller_event(id, Event::End { at, life, connection, what });
+        }
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.life == life) else { return Ok(()) };
         let Some(process) = &mut node.process else { return Ok(()) };
-        match (at, &mut process.controller) {
-            (Endpoint::Broker(_), _) => process.broker.end_event(connection, what, &mut self.env),
-            (Endpoint::Controller(_), Some(controller)) => controller.end_event(connection, what, &mut self.env),
-            _ => {}
-        }
+        process.broker.end_event(connection, what, &mut self.env);
         self.env.trace.note(self.env.now(), "end", &[id.into(), connection.0 as i64]);
-        if matches!(at, Endpoint::Broker(_)) { self.check_broker(id) } else { self.check_controller(id) }
-    }
-
-    fn raft_message(&mut self, to: i32, from: i32, message: RaftMessage) -> Checked {
-        let event = self.set_aside(to, Event::Raft { to, from, message });
-        let Some(Event::Raft { message, .. }) = event.and_then(|event| self.set_aside_for_controller(to, event)) else {
-            return Ok(());
-        };
-        let Some(process) = self.nodes.get_mut(&to).and_then(|node| node.process.as_mut()) else { return Ok(()) };
-        let Some(controller) = &mut process.controller else { return Ok(()) };
-        self.env.trace.note(self.env.now(), message.label, &[from.into(), to.into(), message.mark]);
-        controller.raft_message(from, message, &mut self.env);
-        self.check_controller(to)
+        self.check_broker(id)
     }
 
     fn timer(&mut self, id: i32, life: u64, what: NodeTimer) -> Checked {
-        let event = self.set_aside(id, Event::Timer { node: id, life, what });
-        let for_controller =
-            |event| if what.is_controllers() { self.set_aside_for_controller(id, event) } else { Some(event) };
-        if event.and_then(for_controller).is_none() {
-            return Ok(());
+        let Some(event) = self.set_aside(id, Event::Timer { node: id, life, what }) else { return Ok(()) };
+        if what.is_controllers() {
+            return self.controller_event(id, event);
         }
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.life == life) else { return Ok(()) };
         node.log_disk.set_now(raftsman_replica::Clock::wall(&*node.clock));
         let Some(process) = &mut node.process else { return Ok(()) };
-        let mut lives = true;
-        if what.is_controllers() {
-            if let Some(controller) = &mut process.controller {
-                lives = controller.timer(what, &mut self.env);
-            }
-        } else {
-            process.broker.timer(what, &mut self.env);
-        }
-        if !lives {
-            self.kill(id);
-            let (wait, life) = (self.env.millis(50, 500), self.life(id));
-            self.later(wait, NemesisEvent::Start { node: id, life });
-        }
-        if what.is_controllers() { self.check_controller(id) } else { self.check_broker(id) }
-    }
-
-    /// Checks the invariants on a node's controller after a step.
-    fn check_controller(&mut self, id: i32) -> Checked {
-        let process = self.nodes.get(&id).and_then(|node| node.process.as_ref());
-        let Some(controller) = process.and_then(|process| process.controller.as_ref()) else { return Ok(()) };
-        self.observer.controller_stepped(id, controller.standing(), controller.image(), &self.env.bucket.objects)
+        process.broker.timer(what, &mut self.env);
+        self.check_broker(id)
     }
 
     /// Checks the invariants on a node's broker after a step.

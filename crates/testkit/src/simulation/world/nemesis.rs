@@ -35,6 +35,16 @@ impl World {
             NemesisEvent::Unblock(from, to) => {
                 self.env.network.blocked.remove(&(from, to));
             }
+            NemesisEvent::UnblockPort(from, to) => {
+                self.env.network.blocked_ports.remove(&(from, to));
+            }
+            NemesisEvent::Flap { node, flaps } => self.flap(node, flaps),
+            NemesisEvent::BlockAfterStop { node, life, until } => self.block_after_stop(node, life, until),
+            NemesisEvent::FreeSpace(node) => self.nodes[&node].log_disk.set_capacity(None),
+            NemesisEvent::EndMaintenance(node) => {
+                self.maintenance.insert(node, false);
+            }
+            NemesisEvent::RequestMaintenance => self.request_maintenance(),
             NemesisEvent::Mend(node) => self.env.network.cuts.mend(node),
             NemesisEvent::ControllersGoOn => self.resume_controllers(),
             NemesisEvent::NetworkWell => self.network_well(),
@@ -94,10 +104,10 @@ impl World {
                 self.pause(node);
                 self.later(wait, NemesisEvent::Resume(node));
             }
-            Fault::Isolate | Fault::CutPair | Fault::CutOneWay | Fault::CutFromPeers => self.cut(fault, node, other),
-            Fault::BreakConnection => {
-                self.break_some_connections();
+            fault if Fault::CUTS.contains(&fault) || Fault::IMPAIRMENTS.contains(&fault) => {
+                self.impair_for_a_while(fault, node, other);
             }
+            Fault::BreakConnection => self.break_some_connections(),
             Fault::BadNetwork => {
                 self.env.network.lost_one_in = self.env.between(3, 30) as u32;
                 self.env.network.repeated_one_in = self.env.between(3, 30) as u32;
@@ -160,24 +170,6 @@ impl World {
         let wait = if self.env.one_in(3) { self.env.millis(1000, 4000) } else { self.env.millis(5, 900) };
         let life = self.life(node);
         self.later(wait, NemesisEvent::Start { node, life });
-    }
-
-    fn cut(&mut self, fault: Fault, node: i32, other: i32) {
-        let nodes: Vec<i32> = self.nodes.keys().copied().filter(|id| *id != node).collect();
-        let clients: Vec<i32> = self.clients.keys().map(|id| -id).collect();
-        let both = |others: &[i32]| others.iter().flat_map(|id| [(node, *id), (*id, node)]).collect();
-        let ways: Vec<(i32, i32)> = match fault {
-            Fault::Isolate => both(&[nodes, clients].concat()),
-            Fault::CutFromPeers => both(&nodes),
-            Fault::CutPair if node != other => both(&[other]),
-            Fault::CutOneWay if node != other => vec![(node, other)],
-            _ => return,
-        };
-        let wait = if self.env.one_in(3) { self.env.millis(2000, 6000) } else { self.env.millis(50, 2000) };
-        for (from, to) in ways {
-            self.env.block(from, to);
-            self.later(wait, NemesisEvent::Unblock(from, to));
-        }
     }
 
     fn fail_disk(&mut self, node: i32, life: u64) {

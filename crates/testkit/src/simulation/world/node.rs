@@ -1,7 +1,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::decide::ClusterSettings;
 use raftsman_log::sim::{FaultPlan, MemoryFs, Survival};
 use raftsman_metadata::Durability;
 use raftsman_replica::Clock;
@@ -9,17 +8,17 @@ use raftsman_types::{DirectoryId, IncarnationId, Uuid};
 use rand::RngExt;
 
 use super::World;
+use super::controllers::start_controller;
 use crate::simulation::broker::{BrokerProcess, BrokerSetup};
-use crate::simulation::controller::{ControllerProcess, ControllerSetup};
+use crate::simulation::controller::ControllerProcess;
 use crate::simulation::environment::event::{Endpoint, Event, NemesisEvent};
 use crate::simulation::environment::time::{NodeClock, SimTime};
-use crate::simulation::raft::StandInRaft;
-use crate::simulation::scenario::{SESSION_TIMEOUT, Scenario};
+use crate::simulation::scenario::SESSION_TIMEOUT;
 
 const MAX_LAG_TIME: Duration = Duration::from_millis(2500);
 /// With this value no slow follower leaves an ISR for its lag, so only demotions shrink ISRs.
 const DEFAULT_MAX_LAG_TIME: Duration = Duration::from_secs(30);
-const MAX_SYNC_US: u64 = 4000;
+pub(super) const MAX_SYNC_US: u64 = 4000;
 /// A request to unregister a broker is given up after 2 s, and what was sent by then is decided
 /// soon after.
 const UNREGISTRATION_ARRIVES_WITHIN: Duration = Duration::from_secs(5);
@@ -83,9 +82,6 @@ impl World {
         if self.is_up(id) || self.life(id) != life {
             return;
         }
-        let controllers: Vec<i32> = self.nodes.iter().filter(|(_, n)| n.is_controller).map(|(id, _)| *id).collect();
-        let (seed, raft_seed) = (self.env.rng.random(), self.env.rng.random());
-        let entries_per_snapshot = self.env.between(20, 200) as usize;
         let incarnation = IncarnationId(Uuid::from_random(self.env.random_bytes()));
         let fresh_directory = DirectoryId(Uuid::from_random(self.env.random_bytes()));
         let Some(node) = self.nodes.get_mut(&id) else { return };
@@ -102,8 +98,12 @@ impl World {
             fresh_directory,
             boot_id: format!("boot-{id}-{}", node.boot).into(),
             session_timeout: SESSION_TIMEOUT,
-            replica_lag_time_max: if self.scenario.is_only_slow() { DEFAULT_MAX_LAG_TIME } else { MAX_LAG_TIME },
-            controllers: controllers.clone(),
+            replica_lag_time_max: if self.scenario.is_only_slow() || self.scenario.lasting.is_some() {
+                DEFAULT_MAX_LAG_TIME
+            } else {
+                MAX_LAG_TIME
+            },
+            controllers: self.scenario.voters(),
             durability: Durability::Flushed,
             max_sync_us: MAX_SYNC_US,
             living: self.scenario.living || self.scenario.tiered,
@@ -116,25 +116,11 @@ impl World {
         };
         let mut controller = None;
         if node.is_controller {
-            let now = node.clock.monotonic();
-            let raft = StandInRaft::open(id, &controllers, &node.metadata_disk, now, raft_seed, entries_per_snapshot);
-            let Ok(raft) = raft else { return self.failed_to_start(id) };
-            let setup = ControllerSetup {
-                node: id,
-                life,
-                clock: Arc::clone(&node.clock),
-                seed,
-                session_timeout: SESSION_TIMEOUT,
-                settings: cluster_settings(&self.scenario),
-                max_sync_us: MAX_SYNC_US,
-            };
-            controller = Some(ControllerProcess::start(setup, Box::new(raft), &mut self.env));
+            let started = start_controller(&self.scenario, (id, life), &node.clock, &node.metadata_disk, &mut self.env);
+            let Ok(started) = started else { return self.failed_to_start(id) };
+            controller = Some(started);
         }
-        let listening = &mut self.env.network.listening;
-        listening.insert(Endpoint::Broker(id), life);
-        if controller.is_some() {
-            listening.insert(Endpoint::Controller(id), life);
-        }
+        self.env.network.listening.insert(Endpoint::Broker(id), life);
         node.process = Some(Process { broker, controller });
         let (stalled, sync_delay) = (node.stalled, node.sync_delay);
         self.slow_down_disk(id, sync_delay);
@@ -363,17 +349,6 @@ impl World {
         self.env.network.lost_one_in = 0;
         self.env.network.repeated_one_in = 0;
         self.env.network.max_delay_us = 2000;
-    }
-}
-
-fn cluster_settings(scenario: &Scenario) -> ClusterSettings {
-    ClusterSettings {
-        default_replication_factor: 3,
-        min_insync_replicas: Some(2),
-        leader_rebalance_delay: Duration::from_millis(1500),
-        unclean_leader_election: scenario.unclean,
-        file: [("remote.log.storage.system.enable".into(), scenario.tiered.to_string())].into(),
-        ..ClusterSettings::default()
     }
 }
 

@@ -78,6 +78,9 @@ impl World {
                 if state.leader.is_none() || state.isr.len() != state.replicas.len() {
                     return Some(format!("{at}: {state:?}; {}", self.describe_replicas(at)));
                 }
+                if self.lasting.is_some() && state.leader != state.replicas.first().copied() {
+                    return Some(format!("{at}: the preferred leader does not lead again: {state:?}"));
+                }
                 if !state.adding_replicas.is_empty() || !state.removing_replicas.is_empty() {
                     return Some(format!("{at} still moves: {state:?}"));
                 }

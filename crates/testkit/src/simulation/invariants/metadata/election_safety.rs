@@ -10,6 +10,11 @@ pub(crate) struct ElectionSafety {
 }
 
 impl ElectionSafety {
+    /// The highest term that has had a leader, and that leader.
+    pub fn latest(&self) -> Option<(u64, i32)> {
+        self.leaders.last_key_value().map(|(term, leader)| (*term, *leader))
+    }
+
     pub fn check(&mut self, node: i32, standing: RaftStanding) -> Checked {
         let RaftStanding { term, leads: true } = standing else { return Ok(()) };
         let leader = *self.leaders.entry(term).or_insert(node);

@@ -95,7 +95,7 @@ pub(crate) struct Observer {
     unread_commits: BTreeMap<TopicIdPartition, Offset>,
     matching: LogMatching,
     metadata: MetadataLogMatching,
-    elections: ElectionSafety,
+    pub elections: ElectionSafety,
     one_leader: OneLeader,
 }
 
