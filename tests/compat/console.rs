@@ -133,4 +133,10 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     cluster.node(1).kill();
     cluster.node(1).start();
     browser.wait_until("!document.body.innerText.includes('was created')");
+
+    // Without a quorum, nothing fences the node that dies last.
+    cluster.node(2).kill();
+    cluster.node(3).kill();
+    browser.wait_for("The state of the cluster is unknown");
+    browser.wait_for("1 of 3 up");
 }

@@ -31,6 +31,8 @@ pub enum Command {
     Secure(crate::secure::SecureArguments),
     /// Check cluster health; exits with 0 if the cluster is healthy.
     Health(crate::health::HealthArguments),
+    /// Prepare a node for being stopped safely, or return it to service.
+    Maintenance(crate::maintenance::Arguments),
     /// Check all replicas for corruption now, repair them, and compare them with each other.
     Verify(crate::verify::Arguments),
     /// Rebalance replicas across brokers, or drain a broker to decommission it.

@@ -9,7 +9,7 @@ use raftsman_settings::syntax::similar;
 const TASKS: [(&str, &[&str]); 5] = [
     ("Everyday work", &["topics", "produce", "consume", "groups", "schemas"]),
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
-    ("Operate and migrate", &["health", "balance", "verify", "link", "takeover"]),
+    ("Operate and migrate", &["health", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quorum", "resume-deletion", "skip-corrupt"]),
     ("Set up the command line", &["profile", "completion"]),
 ];

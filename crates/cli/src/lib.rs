@@ -12,6 +12,7 @@ mod help;
 mod invocation;
 mod kubernetes;
 mod link;
+mod maintenance;
 mod manual;
 mod platform;
 mod quorum;
@@ -88,6 +89,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),
         Command::Verify(command) => verify::run(&command),
+        Command::Maintenance(command) => maintenance::run(&command),
         Command::ResumeDeletion(command) => resume_deletion::run(&command),
         Command::SkipCorrupt(command) => skip_corrupt::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),

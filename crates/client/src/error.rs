@@ -26,6 +26,9 @@ pub enum ClientError {
         /// What happened.
         cause: String,
     },
+    /// A broker's advertised address leads to another node.
+    #[error("connection to {address}: {cause}")]
+    WrongNode { address: String, cause: String },
     /// A call gave up after all its tries.
     #[error("timed out after {ms} ms: {what}")]
     TimedOut {
@@ -121,7 +124,7 @@ impl ClientError {
     /// Whether another try may succeed.
     pub fn is_retriable(&self) -> bool {
         match self {
-            ClientError::Unreachable { .. } | ClientError::Connection { .. } => true,
+            ClientError::Unreachable { .. } | ClientError::Connection { .. } | ClientError::WrongNode { .. } => true,
             ClientError::Server { code, .. } => code.is_retriable(),
             _ => false,
         }

@@ -41,7 +41,7 @@ pub use admin::{
     ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks, TransactionDescription,
     TransactionFilter, TransactionListing, UserScram, WaitingRecords,
 };
-pub use admin::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
+pub use admin::{Adjustment, MaintenanceAction, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
 pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;

@@ -8,6 +8,7 @@ use raftsman_types::{StableSort, listed};
 use self::Severity::{Critical, Problem, Unknown, Warning};
 use crate::Report;
 use crate::quorum::Quorum;
+use crate::report::STALE;
 
 const MAX_NAMES: usize = 10;
 
@@ -59,12 +60,16 @@ impl Report {
         };
         let fenced = line_if(!self.fenced.is_empty(), "A broker is fenced until it runs and reaches the controllers");
         let no_controller = line_if(!self.has_controller, "Leaders cannot change. Start the missing controllers");
+        let stale = line_if(self.is_stale, STALE);
         vec![
+            ("stale", Critical, "The state of the cluster is unknown".into(), stale),
             partition_row("offline", Critical, "offline", &self.leaderless),
             ("controller", Critical, "There is no active controller".into(), no_controller),
             ("fenced", Problem, down, fenced),
-            ("demoted", Problem, "A broker is slow".into(), self.demotions.clone()),
+            ("network", Problem, "Brokers cannot reach each other".into(), self.broken_links.clone()),
+            ("demoted", Problem, "A broker is demoted".into(), self.demotions.clone()),
             partition_row("under-replicated", Problem, "under-replicated", &self.under_replicated),
+            ("maintenance", Warning, "A node is in maintenance".into(), self.maintenance.clone()),
         ]
     }
 

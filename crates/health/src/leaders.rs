@@ -1,6 +1,6 @@
 //! Whether leaders serve their partitions, and how many replicas the partitions can lose.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
@@ -33,6 +33,13 @@ pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Lea
         unserved: client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await,
         unreachable: unreachable.iter().map(|b| format!("node {} at {}:{}", b.node_id, b.host, b.port)).collect(),
     }
+}
+
+/// The partitions whose leader is not among the `responsive` brokers.
+pub fn unconfirmed(metadata: &Metadata, responsive: &BTreeSet<i32>) -> Vec<String> {
+    let all = metadata.topics.iter().flat_map(|(name, topic)| topic.partitions.iter().map(move |p| (name, p)));
+    let unconfirmed = all.filter(|(_, p)| p.leader.is_some_and(|id| !responsive.contains(&id)));
+    unconfirmed.map(|(name, p)| format!("{name}-{}", p.index)).collect()
 }
 
 /// `min.insync.replicas` by topic, if it can be read.

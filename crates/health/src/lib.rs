@@ -93,7 +93,9 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         leaders::min_in_sync(client, &view.topics, deadline),
     );
     // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
-    if Report::of(&view.cluster, &view.topics).is_well() && !matches!(quorum, Quorum::Silent(_)) {
+    let first = Report { is_stale: false, ..Report::of(&view.cluster, &view.topics) };
+    let is_quorum_silent = matches!(quorum, Quorum::Silent(_));
+    if first.is_well() && !is_quorum_silent {
         let current = async {
             if matches!(quorum, Quorum::Known { .. }) {
                 // The broker responds once it has caught up with the active controller.
@@ -112,7 +114,11 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
             }
         }
     }
+    let is_stale = view.cluster.is_stale || is_quorum_silent;
     Ok(Report {
+        is_stale,
+        unconfirmed: if is_stale { leaders::unconfirmed(&view.topics, &nodes.responsive) } else { Vec::new() },
+        maintenance: view.cluster.nodes_in_maintenance.iter().map(|id| demotions::maintenance(*id, flags)).collect(),
         // A quorum that does not work explains why the state is unknown.
         deletion: deletion.unwrap_or_else(|unknown| Deletion {
             problems: Vec::from_iter(quorum.is_well().then_some(unknown)),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
-use raftsman_client::{Client, ClientOptions, ClusterDescription, NodeDescription};
+use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, NodeDescription};
 use raftsman_config::Endpoint;
 use raftsman_net::{Security, connect, join_host_port};
 use raftsman_settings::node;
@@ -23,6 +23,8 @@ pub struct Nodes {
     /// Each machine has its own loopback interface, so local tools can use such a listener.
     pub shared_loopback: Vec<String>,
     pub warnings: Vec<String>,
+    /// The brokers that have responded to this check at their advertised addresses.
+    pub responsive: BTreeSet<i32>,
 }
 
 /// A broker's settings about its listeners. They are empty if they cannot be read.
@@ -48,16 +50,19 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         tokio::join!(join_all(brokers().map(|broker| probe(client, cluster, broker))), join_all(others));
     let mut addresses: Vec<_> = cluster.brokers.iter().map(|broker| (broker.node_id, address_of(broker))).collect();
     let (mut loopback, mut problems, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
-    if of_brokers.iter().flatten().any(|listeners| listeners.is_denied) {
+    if of_brokers.iter().flatten().flatten().any(|listeners| listeners.is_denied) {
         warnings.push(
             "Warning: listeners without authentication may be missing from this report: the user needs \
              DescribeConfigs on the cluster"
                 .to_owned(),
         );
     }
+    let mut responsive = BTreeSet::new();
     for (id, probed) in brokers().map(|broker| broker.node_id).zip(of_brokers) {
         match probed {
-            Ok(Listeners { advertised, unauthenticated, .. }) => {
+            Ok(None) => {}
+            Ok(Some(Listeners { advertised, unauthenticated, .. })) => {
+                responsive.insert(id);
                 for entry in explicit_entries(&advertised) {
                     let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
                     list.push((id, join_host_port(&entry.host, entry.port)));
@@ -75,6 +80,7 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         problems: [shared, problems, of_others.into_iter().flatten().collect()].concat(),
         shared_loopback,
         warnings,
+        responsive,
     }
 }
 
@@ -84,11 +90,15 @@ pub async fn is_reachable(client: &Client, host: &str, port: u16) -> bool {
     timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
 }
 
-/// Returns a problem, or else the broker's listeners.
-async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescription) -> Result<Listeners, String> {
+/// Returns a problem, or else the broker's listeners. Returns `None` if the broker itself was not reached.
+async fn probe(
+    client: &Client,
+    cluster: &ClusterDescription,
+    broker: &NodeDescription,
+) -> Result<Option<Listeners>, String> {
     let (id, address, options) = (broker.node_id, address_of(broker), client.options());
     if !is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await {
-        return Ok(Listeners::default());
+        return Ok(None);
     }
     // A restarted broker is unfenced in the metadata until it registers again, but serves no requests.
     let Some(found) = cluster_id(&address, options.clone()).await else {
@@ -103,19 +113,21 @@ async fn probe(client: &Client, cluster: &ClusterDescription, broker: &NodeDescr
         tokio::try_join!(advertised, unauthenticated)
     };
     match timeout(options.request_timeout, settings).await {
-        Ok(Ok((advertised, unauthenticated))) => Ok(Listeners {
+        Ok(Ok((advertised, unauthenticated))) => Ok(Some(Listeners {
             advertised: advertised.unwrap_or_default(),
             unauthenticated: unauthenticated.unwrap_or_default(),
             is_denied: false,
-        }),
+        })),
         Ok(Err(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
-            Ok(Listeners { is_denied: true, ..Listeners::default() })
+            Ok(Some(Listeners { is_denied: true, ..Listeners::default() }))
         }
-        // A broker rejects requests for the settings of another broker.
-        Ok(Err(error)) if error.code() == Some(ErrorCode::InvalidRequest) => {
+        // A broker that is too old to confirm its identity rejects requests for the settings of another broker.
+        Ok(Err(error))
+            if matches!(error, ClientError::WrongNode { .. }) || error.code() == Some(ErrorCode::InvalidRequest) =>
+        {
             Err(format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
         }
-        _ => Ok(Listeners::default()),
+        _ => Ok(None),
     }
 }
 

@@ -56,6 +56,10 @@ impl Quorum {
         }
     }
 
+    pub fn is_missing(&self, node: i32) -> bool {
+        matches!(self, Quorum::Known { missing, .. } if missing.iter().any(|(id, _)| *id == node))
+    }
+
     pub fn missing_addresses(&self) -> impl Iterator<Item = &str> {
         let missing = if let Quorum::Known { missing, .. } = self { missing.as_slice() } else { &[] };
         missing.iter().filter_map(|(_, address)| address.as_deref())

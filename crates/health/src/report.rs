@@ -1,8 +1,9 @@
-use raftsman_client::{ClusterDescription, Metadata, describe_unserved};
+use raftsman_client::{ClusterDescription, Metadata, NodeDescription, describe_unserved};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
 use raftsman_types::{StableSort, listed};
 
 use super::deletion::Deletion;
+use super::demotions;
 use super::directories::Directories;
 use super::findings::Severity;
 use super::integrity::Integrity;
@@ -10,6 +11,10 @@ use super::leaders::Leaders;
 use super::links::Links;
 use super::nodes::Nodes;
 use super::quorum::Quorum;
+
+pub(crate) const STALE: &str = "Stale metadata: the server has no contact with an active controller, so nodes may \
+                                have failed unnoticed. Start the stopped controllers, repair the network, or ask \
+                                another node";
 
 /// What there is to say about a cluster.
 #[derive(Debug)]
@@ -19,15 +24,23 @@ pub struct Report {
     pub under_replicated: Vec<String>,
     pub below_min_in_sync: Vec<String>,
     pub fenced: Vec<i32>,
-    /// A line for each demoted broker.
+    /// The lines about demoted brokers.
     pub demotions: Vec<String>,
+    /// The lines about brokers that cannot connect to each other.
+    pub broken_links: Vec<String>,
+    /// A line for each node in maintenance. Maintenance does not fail the check.
+    pub maintenance: Vec<String>,
+    /// Whether no active controller confirms the metadata that this report is based on.
+    pub is_stale: bool,
+    /// Partitions whose leader in stale metadata has not responded.
+    pub unconfirmed: Vec<String>,
     pub has_controller: bool,
     pub directories: Directories,
     pub integrity: Integrity,
     pub leaders: Leaders,
     pub links: Links,
     pub nodes: Nodes,
-    /// Whether hidden parts of the cluster and shared loopback addresses fail the check.
+    /// Whether unreachable brokers, hidden parts of the cluster and shared loopback addresses fail the check.
     pub is_strict: bool,
     pub deletion: Deletion,
     /// Advice that does not fail the check.
@@ -49,7 +62,11 @@ impl Report {
             under_replicated: all.iter().filter(|(_, p)| p.isr.len() < p.replicas.len()).map(named).collect(),
             below_min_in_sync: Vec::new(),
             fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
-            demotions: super::demotions::lines(cluster, topics),
+            demotions: demotions::lines(cluster, topics),
+            broken_links: demotions::broken_links(cluster),
+            maintenance: cluster.nodes_in_maintenance.iter().map(|id| demotions::maintenance(*id, "")).collect(),
+            is_stale: cluster.is_stale,
+            unconfirmed: Vec::new(),
             directories: Directories::default(),
             integrity: Integrity::default(),
             leaders: Leaders::default(),
@@ -65,7 +82,8 @@ impl Report {
     }
 
     pub fn is_well(&self) -> bool {
-        let is_complete = self.hidden().is_empty() && self.nodes.shared_loopback.is_empty();
+        let is_complete =
+            self.hidden().is_empty() && self.leaders.unreachable.is_empty() && self.nodes.shared_loopback.is_empty();
         (is_complete || !self.is_strict) && self.findings().iter().all(|finding| finding.severity < Severity::Problem)
     }
 
@@ -93,7 +111,8 @@ impl Report {
 
     fn spare_brokers(&self) -> Option<usize> {
         let is_serving = self.leaderless.is_empty() && self.leaders.unserved.is_empty();
-        if is_serving { self.spare_replicas } else { Some(0) }
+        let is_isr_reliable = !self.is_stale && self.broken_links.is_empty();
+        if is_serving { self.spare_replicas.filter(|spare| *spare == 0 || is_isr_reliable) } else { Some(0) }
     }
 
     fn survival(&self, quorum: &Quorum) -> String {
@@ -102,13 +121,29 @@ impl Report {
         format!("Failures it survives: {both}\tOf voters: {voters}\tOf brokers: {brokers}")
     }
 
+    /// A broker is up if it has responded, or if current metadata says so and the quorum does not miss its node.
+    fn state(&self, broker: &NodeDescription) -> &'static str {
+        let is_doubtful = self.is_stale || self.quorum.as_ref().is_some_and(|it| it.is_missing(broker.node_id));
+        if broker.is_fenced {
+            "fenced"
+        } else if is_doubtful && !self.nodes.responsive.contains(&broker.node_id) {
+            "unknown"
+        } else {
+            "up"
+        }
+    }
+
     pub fn lines(&self, cluster: &ClusterDescription) -> Vec<String> {
-        let controller = cluster.controller_id.map_or_else(|| "none".to_owned(), |id| id.to_string());
+        let controller = match cluster.controller_id {
+            None => "none".to_owned(),
+            Some(_) if self.is_stale => "unknown".to_owned(),
+            Some(id) => id.to_string(),
+        };
         let mut lines = vec![format!("Cluster: {}\tController: {controller}", cluster.cluster_id)];
         let mut brokers: Vec<_> = cluster.brokers.iter().collect();
         brokers.stable_sort_by_key(|broker| broker.node_id);
         lines.extend(brokers.iter().map(|b| {
-            let state = if b.is_fenced { "fenced" } else { "up" };
+            let state = self.state(b);
             format!("Node: {}\tAddress: {}:{}\tState: {state}", b.node_id, b.host, b.port)
         }));
         lines.push(format!(
@@ -123,12 +158,14 @@ impl Report {
             ("Under-replicated", &self.under_replicated),
             ("Below min.insync.replicas", &self.below_min_in_sync),
             ("Without leader", &self.leaderless),
+            ("Leader unconfirmed", &self.unconfirmed),
         ] {
             if !named.is_empty() {
                 lines.push(format!("{what}: {}", listed(named, 10)));
             }
         }
-        lines.extend(self.demotions.iter().cloned());
+        lines.extend(self.is_stale.then(|| STALE.to_owned()));
+        lines.extend(self.broken_links.iter().chain(&self.demotions).chain(&self.maintenance).cloned());
         match self.is_strict {
             true => lines.extend(self.hidden().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
             false => lines.extend(self.hidden().iter().map(|line| format!("Warning: {line}"))),
@@ -171,7 +208,7 @@ pub fn internal_topics_warning(
 pub(super) mod tests {
     use std::sync::Arc;
 
-    use raftsman_client::{ClientError, NodeDescription, PartitionMetadata, TopicMetadata};
+    use raftsman_client::{ClientError, PartitionMetadata, TopicMetadata};
     use raftsman_types::{ErrorCode, TopicId, TopicPartition};
 
     use super::*;
@@ -182,12 +219,13 @@ pub(super) mod tests {
             host: "h".to_owned(),
             port: 9092,
             is_fenced,
-            demotion_reason: None,
+            ..Default::default()
         };
         ClusterDescription {
             cluster_id: "c".to_owned(),
             controller_id: controller,
             brokers: vec![broker(2, fenced), broker(1, false)],
+            ..Default::default()
         }
     }
 
@@ -272,6 +310,54 @@ pub(super) mod tests {
             let lines = Report { is_strict: true, ..report }.lines(&cluster);
             assert!(lines.iter().any(|line| line.contains(text)) && lines.last().unwrap() == "NOT OK", "{lines:?}");
         }
+    }
+
+    #[test]
+    fn a_node_is_up_only_on_current_evidence() {
+        for (is_stale, missing, expected) in [
+            (false, vec![], ["2", "up", "up", "OK"]),
+            (true, vec![], ["unknown", "up", "unknown", "NOT OK"]),
+            (false, vec![(1, None), (2, None)], ["2", "up", "unknown", "NOT OK"]),
+        ] {
+            let cluster = ClusterDescription { is_stale, ..cluster(false, Some(2)) };
+            let mut report = Report::of(&cluster, &topics(Some(2), &[1, 2]));
+            report.quorum = Some(Quorum::Known { voters: 5, leader: 3, missing });
+            report.nodes.responsive.insert(1);
+            let lines = report.lines(&cluster);
+            assert_eq!([0, 1, 2, lines.len() - 1].map(|index| lines[index].rsplit(": ").next().unwrap()), expected);
+        }
+    }
+
+    #[test]
+    fn a_broken_link_fails_the_check_even_if_all_replicas_are_in_sync() {
+        let mut cluster = cluster(false, Some(1));
+        cluster.brokers[0].unreachable_from = vec![1];
+        let lines = Report::of(&cluster, &topics(Some(1), &[1, 2])).lines(&cluster);
+        assert_eq!(lines[4], "Broken link: broker 1 cannot connect to broker 2");
+        assert_eq!(lines.last().unwrap(), "NOT OK");
+    }
+
+    #[test]
+    fn each_cause_of_a_demotion_has_a_remedy() {
+        use raftsman_metadata::DemotionCause::{DiskFull, Flapping, Slow, Unreachable};
+        use raftsman_metadata::{SlowResource, Slowness};
+        let slow = |resource| Slow(Slowness { resource, delay_ms: 500, peer_delay_ms: 1 });
+        for cause in [slow(SlowResource::Disk), slow(SlowResource::Cpu), Unreachable, DiskFull, Flapping] {
+            let mut cluster = cluster(false, Some(1));
+            cluster.brokers[0].demotion_reason = Some(cause.to_string());
+            cluster.brokers[0].demotion_cause = Some(cause.name().to_owned());
+            let lines = Report::of(&cluster, &topics(Some(1), &[1, 2])).lines(&cluster);
+            assert!(lines[4].starts_with("Demoted: broker 2") && lines[5].starts_with("Remedy: "), "{lines:?}");
+            assert_eq!(lines[6], "NOT OK");
+        }
+    }
+
+    #[test]
+    fn an_unreachable_broker_fails_only_a_strict_check() {
+        let mut report = Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1, 2]));
+        report.leaders.unreachable.push("node 1 at h:9092".to_owned());
+        assert!(report.is_well());
+        assert!(!Report { is_strict: true, ..report }.is_well());
     }
 
     #[test]

@@ -144,6 +144,7 @@ api_keys! {
     DescribeIntegrity = 32010, 0;
     VerifyReplicas = 32011, 0;
     SkipCorruptRecords = 32012, 0;
+    AlterMaintenance = 32020, 0;
 }
 
 impl ApiKey {

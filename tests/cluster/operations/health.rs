@@ -36,6 +36,7 @@ fn wrong_advertised_addresses_are_named_as_the_cause() {
     cluster.start_nodes();
     create_topic(&cluster, "2:1");
     cluster.node(1).wait_for_line(&["broker 2 is running", &closed, "advertised.listeners"]);
+    wait_for_health(cluster.node(1), false, &["Broken link: broker 1 cannot connect to broker 2"]);
 
     let taken = cluster.node(1).client_address;
     cluster.tools().delete_topic(TOPIC);

@@ -17,6 +17,7 @@ mod changes;
 mod comparing;
 mod growth;
 mod health;
+mod maintenance;
 mod reform;
 mod repairs;
 mod restarts;

@@ -77,7 +77,9 @@ pub async fn remove(client: &Client) -> Result<bool, Failure> {
         let entries = match client.describe_configs(&resource).await {
             Ok(entries) => entries,
             // It has gone since. Its limits go when it is asked again.
-            Err(ClientError::Connection { .. } | ClientError::Unreachable { .. }) => continue,
+            Err(ClientError::Connection { .. } | ClientError::Unreachable { .. } | ClientError::WrongNode { .. }) => {
+                continue;
+            }
             Err(error) => return Err(error.into()),
         };
         let limited = |entry: &&ConfigEntry| entry.source == ConfigSource::BROKER && RATES.contains(&&*entry.name);

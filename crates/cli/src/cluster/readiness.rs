@@ -65,9 +65,14 @@ mod tests {
             host: "h".to_owned(),
             port: 1,
             is_fenced: fenced.contains(&node_id),
-            demotion_reason: None,
+            ..Default::default()
         });
-        Ok(ClusterDescription { cluster_id: "c".to_owned(), controller_id, brokers: brokers.collect() })
+        Ok(ClusterDescription {
+            cluster_id: "c".to_owned(),
+            controller_id,
+            brokers: brokers.collect(),
+            ..Default::default()
+        })
     }
 
     fn judged(views: [DescribeResult; 2]) -> Result<i32, String> {

@@ -26,8 +26,8 @@ pub struct HealthArguments {
     /// other nodes. Does not wait for a starting server. Suitable for a container health check.
     #[arg(long)]
     pub server_only: bool,
-    /// Also fail if missing permissions or an older release hide a part of the cluster, or if brokers
-    /// advertise the same loopback address on any listener.
+    /// Also fail if a broker is unreachable from here, if missing permissions or an older release hide a part
+    /// of the cluster, or if brokers advertise the same loopback address on any listener.
     #[arg(long, conflicts_with = "server_only")]
     pub strict: bool,
 }

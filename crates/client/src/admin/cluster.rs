@@ -23,7 +23,7 @@ const CONTROLLERS: i8 = 2;
 const API_VERSIONS_VERSION: i16 = 4;
 
 /// One broker of a cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeDescription {
     /// Its `node.id`.
     pub node_id: i32,
@@ -35,16 +35,24 @@ pub struct NodeDescription {
     pub is_fenced: bool,
     /// Why the controller has demoted it, if it has.
     pub demotion_reason: Option<String>,
+    /// The name of that reason, such as `disk` or `unreachable`, if the server reports it.
+    pub demotion_cause: Option<String>,
+    /// The brokers that cannot connect to it.
+    pub unreachable_from: Vec<i32>,
 }
 
 /// A cluster as a broker describes it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterDescription {
     pub cluster_id: String,
     /// The node to which clients send changes of the metadata.
     pub controller_id: Option<i32>,
     /// Its brokers, including fenced ones if the server reports them.
     pub brokers: Vec<NodeDescription>,
+    /// Whether the server has no contact with an active controller, so that this description may be outdated.
+    pub is_stale: bool,
+    /// Brokers or controllers.
+    pub nodes_in_maintenance: Vec<i32>,
 }
 
 /// The versions of one API that a broker serves.
@@ -79,11 +87,15 @@ impl Client {
             port: b.port,
             is_fenced: b.is_fenced,
             demotion_reason: b.demotion_reason.as_deref().map(str::to_owned),
+            demotion_cause: b.demotion_cause.as_deref().map(str::to_owned),
+            unreachable_from: b.unreachable_from.clone(),
         });
         Ok(ClusterDescription {
             cluster_id: response.cluster_id.to_string(),
             controller_id: (response.controller_id >= 0).then_some(response.controller_id),
             brokers: brokers.collect(),
+            is_stale: response.is_stale,
+            nodes_in_maintenance: response.nodes_in_maintenance,
         })
     }
 

@@ -15,6 +15,7 @@ mod groups;
 mod integrity;
 mod links;
 mod logs;
+mod maintenance;
 mod offset_reset;
 mod offsets;
 mod producers;
@@ -52,6 +53,7 @@ pub use features::{FeatureDescription, FeatureUpdate, FeatureUpgrade, FeaturesDe
 pub use group_offsets::CommittedOffset;
 pub use groups::{GroupDescription, GroupListing, GroupMember};
 pub use logs::{LogDirDescription, ReplicaSize};
+pub use maintenance::MaintenanceAction;
 pub use offset_reset::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo};
 pub use offsets::{ListedOffset, OffsetAt};
 pub use producers::ProducerDescription;

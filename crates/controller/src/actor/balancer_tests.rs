@@ -16,7 +16,7 @@ fn switch_balancer(bench: &mut Bench, value: &str) {
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     let request = KafkaRequest::IncrementalAlterConfigs(request);
     let (sender, caller) = (bench.reference(1), Caller::NODE);
-    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 1, request })));
+    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 1, request, survey: None })));
     bench.commit_all();
 }
 

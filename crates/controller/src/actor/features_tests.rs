@@ -25,7 +25,7 @@ fn controllers_are_registered_as_soon_as_the_level_is_finalized() {
     let request =
         KafkaRequest::UpdateFeatures(UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() });
     let (sender, caller) = (bench.reference(-1), Caller::NODE);
-    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 2, request })));
+    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 2, request, survey: None })));
     bench.commit_all();
     assert_eq!((bench.log.feature_level(RAFTSMAN_METADATA_VERSION), bench.log.controllers.len()), (1, 2));
 

@@ -17,7 +17,7 @@ fn ask(bench: &mut Bench, user: &str, version: i16, request: KafkaRequest) -> (V
         (codes, response.throttle_time_ms())
     }
     let (sender, caller) = (bench.reference(-1), Caller::of(Principal::User(user.into())));
-    let id = bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version, request })));
+    let id = bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version, request, survey: None })));
     bench.commit_all();
     match bench.reply(id).0 {
         Ok(Reply::Forwarded(Ok(KafkaResponse::CreateTopics(response)))) => {

@@ -16,8 +16,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::driver::{Input, RequestResult};
+use super::maintenance::survey_nodes;
 use super::{convert, forwarded_caller, released, reply, session, voters, watch as watcher};
-use crate::decide::{self, RequestError};
+use crate::decide::{self, KafkaRequest, RequestError};
 use crate::heartbeat::{BrokerPosition, SessionEvent, StreamId};
 use crate::raft::{Quorum, QuorumState};
 
@@ -260,7 +261,7 @@ impl controller_server::Controller for ControllerService {
         if let Some(response) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
             return Ok(Response::new(response));
         }
-        let Some(forwarded) = convert::forward(&request).map_err(|e| reply::malformed(&e))? else {
+        let Some(mut forwarded) = convert::forward(&request).map_err(|e| reply::malformed(&e))? else {
             let message = "the active controller does not serve this version of the request".to_owned();
             let error = RequestError { code: ErrorCode::UnsupportedVersion, message };
             return Ok(Response::new(reply::not_forwarded(error)));
@@ -270,6 +271,15 @@ impl controller_server::Controller for ControllerService {
             // restarted with another release.
             let controllers = self.quorum.survey_controllers().await;
             self.inputs.send(Input::Controllers(controllers)).await.map_err(|_| reply::not_active(None))?;
+        }
+        if let decide::Request::Forwarded(forwarded) = &mut forwarded
+            && let KafkaRequest::AlterMaintenance(maintenance) = &forwarded.request
+            && maintenance.action != "stop"
+        {
+            let node = BrokerId(maintenance.node_id);
+            let timeout = limit(request.timeout_ms) / 2;
+            let survey = survey_nodes(&self.quorum, || self.broker_positions(), node, timeout).await;
+            forwarded.survey = Some(survey.ok_or_else(|| reply::not_active(self.leader_address().as_deref()))?);
         }
         let (decided, version) = self.decide(Ok(forwarded), limit(request.timeout_ms)).await?;
         reply::forwarded(decided, request.api_version, version).map(Response::new)

@@ -14,6 +14,7 @@ mod forwarded_caller;
 pub(crate) mod hostile;
 mod known;
 mod load_figures;
+mod maintenance;
 #[cfg(test)]
 mod rejections;
 mod released;

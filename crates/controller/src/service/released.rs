@@ -42,7 +42,7 @@ pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
         }
         Operation::AlterConfigs(r) => (2, KafkaRequest::AlterConfigs(alter_configs(r)?)),
     };
-    Ok(Request::Forwarded(Box::new(Forwarded { sender, caller: UNNAMED_CALLER, version, request })))
+    Ok(Request::Forwarded(Box::new(Forwarded { sender, caller: UNNAMED_CALLER, version, request, survey: None })))
 }
 
 fn create_topics(request: &pb::CreateTopics) -> CreateTopicsRequest {

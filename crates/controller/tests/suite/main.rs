@@ -7,6 +7,7 @@ mod deleted_topics;
 mod features;
 mod invalid_requests;
 mod links;
+mod maintenance;
 mod properties;
 mod quorum;
 mod quotas;

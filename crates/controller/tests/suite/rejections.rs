@@ -248,6 +248,8 @@ fn cluster() {
             => |r| r.filter_results[0].error_code == 31 && r.filter_results[0].matching_acls.is_empty();
         [(Alter, C)], AlterLink 0 crate::links::request("create", &[]) => |r| r.error_code == 31;
         [(Operation::ClusterAction, C)], AlterLink 0 crate::links::request("sync", &[]) => |r| r.error_code == 31;
+        [(Alter, C)], AlterMaintenance 0 crate::maintenance::request("start", 2) => |r| r.error_code == 31;
+        [(Alter, C)], AlterMaintenance 0 crate::maintenance::request("stop", 2) => |r| r.error_code == 31;
         [(Alter, C)], UnregisterController 0 UnregisterControllerRequest { controller_id: 2 } => |r| r.error_code == 31;
         [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
     }

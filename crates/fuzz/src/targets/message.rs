@@ -132,6 +132,7 @@ macro_rules! for_each_request {
             describe_integrity::DescribeIntegrityRequest,
             verify_replicas::VerifyReplicasRequest,
             skip_corrupt_records::SkipCorruptRecordsRequest,
+            alter_maintenance::AlterMaintenanceRequest,
         }
     };
 }

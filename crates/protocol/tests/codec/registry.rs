@@ -18,6 +18,8 @@ pub const ENTRIES: &[Entry] = &[
     Entry::of::<alter_configs::AlterConfigsResponse>(),
     Entry::of::<alter_link::AlterLinkRequest>(),
     Entry::of::<alter_link::AlterLinkResponse>(),
+    Entry::of::<alter_maintenance::AlterMaintenanceRequest>(),
+    Entry::of::<alter_maintenance::AlterMaintenanceResponse>(),
     Entry::of::<alter_partition_reassignments::AlterPartitionReassignmentsRequest>(),
     Entry::of::<alter_partition_reassignments::AlterPartitionReassignmentsResponse>(),
     Entry::of::<alter_replica_log_dirs::AlterReplicaLogDirsRequest>(),

@@ -122,7 +122,7 @@ impl Target {
     }
 
     /// Connects for administrative requests.
-    pub(crate) async fn admin(&self) -> Result<Client, Failure> {
+    pub async fn admin(&self) -> Result<Client, Failure> {
         let properties = self.properties(&[])?;
         let options = properties.client_options("raftsman-admin")?;
         properties.warn_of_unused("this command");

@@ -1,12 +1,14 @@
 //! The APIs that are forwarded to the active controller: their entries in the API table, and the error response that
 //! each API returns if the controller does not respond.
 
+use raftsman_metadata::features;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use raftsman_protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, EntityResult, EntryResult,
 };
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest, AlterConfigsResponse};
+use raftsman_protocol::messages::alter_maintenance::{AlterMaintenanceRequest, AlterMaintenanceResponse};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -299,6 +301,23 @@ impl Forwarded for UnregisterControllerRequest {
     fn build_response(&self, _version: i16, results: Results<'_>) -> UnregisterControllerResponse {
         let (error_code, error_message) = next(results);
         UnregisterControllerResponse { error_code, error_message, ..Default::default() }
+    }
+}
+
+impl Forwarded for AlterMaintenanceRequest {
+    fn timeout_ms(&self) -> i32 {
+        TIMEOUT_MS
+    }
+
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterMaintenanceResponse {
+        let (error_code, error_message) = next(results);
+        AlterMaintenanceResponse { error_code, error_message, ..Default::default() }
+    }
+
+    /// Below this level, the active controller may not know the request, which would close the client's connection.
+    fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
+        (!features::has_demotion_causes(&ctx.state.metadata().load()))
+            .then(|| Outcome::of(ErrorCode::UnsupportedVersion, "Maintenance needs raftsman.metadata.version=5."))
     }
 }
 

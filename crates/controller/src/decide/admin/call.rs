@@ -1,6 +1,7 @@
 use raftsman_metadata::{Operation, Resource, Right};
 use raftsman_types::Caller;
 
+use super::NodeSurvey;
 use crate::decide::context::DecisionContext;
 
 /// The decision context, the caller and the API version of a forwarded request.
@@ -9,6 +10,7 @@ pub(super) struct Call<'a> {
     pub(super) context: &'a DecisionContext<'a>,
     pub(super) caller: &'a Caller,
     pub(super) version: i16,
+    pub(super) survey: Option<&'a NodeSurvey>,
     /// The permissions that the `apis!` table declares for this API. Debug builds assert that the handler checks no
     /// others.
     pub(super) permissions: &'static [Right],

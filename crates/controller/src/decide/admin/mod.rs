@@ -16,6 +16,7 @@ mod delete_topics;
 mod elect_leaders;
 mod incremental_alter_configs;
 mod links;
+mod maintenance;
 mod thread_counts;
 mod topic_sources;
 mod unregister_broker;
@@ -27,6 +28,7 @@ use raftsman_metadata::{Operation, ResourceType, Right};
 use raftsman_protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
+use raftsman_protocol::messages::alter_maintenance::AlterMaintenanceRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use raftsman_protocol::messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest;
 use raftsman_protocol::messages::create_acls::CreateAclsRequest;
@@ -48,6 +50,7 @@ use rand::Rng;
 
 use self::call::Call;
 pub(super) use self::delegation_tokens::remove_expired_tokens;
+pub use self::maintenance::NodeSurvey;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, RequestError, check_sender};
 
 /// An admin request for the active controller, with the identity of the client that sent it.
@@ -58,6 +61,8 @@ pub struct Forwarded {
     pub caller: Caller,
     pub version: i16,
     pub request: KafkaRequest,
+    /// Taken by the active controller, only for requests that depend on it.
+    pub survey: Option<NodeSurvey>,
 }
 
 /// Declares the table of forwarded APIs. Each row has the API, its request type, its handler, and the permissions that
@@ -147,6 +152,7 @@ apis! {
     ExpireDelegationToken: ExpireDelegationTokenRequest => delegation_tokens::expire, asks [];
     AlterLink: AlterLinkRequest => links::alter_link,
         asks [Alter Cluster, AlterConfigs Cluster, ClusterAction Cluster, Alter Topic, Delete Topic];
+    AlterMaintenance: AlterMaintenanceRequest => maintenance::alter_maintenance, asks [Alter Cluster];
     UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
     UnregisterController: UnregisterControllerRequest => unregister_controller::unregister_controller,
         asks [Alter Cluster];
@@ -162,6 +168,7 @@ pub(super) fn decide(
         check_sender(context.image, forwarded.sender)?;
     }
     let permissions = forwarded.request.permissions();
-    let call = Call { context, caller: &forwarded.caller, version: forwarded.version, permissions };
+    let survey = forwarded.survey.as_ref();
+    let call = Call { context, caller: &forwarded.caller, version: forwarded.version, survey, permissions };
     Ok(decide_one(&call, &forwarded.request, rng))
 }

@@ -131,7 +131,7 @@ impl World {
     pub fn forwarded(&self, version: i16, request: KafkaRequest) -> Request {
         let alice = Caller::of(Principal::User("alice".into()));
         let caller = Caller { address: Some([192, 0, 2, 1].into()), listener: Some("L".into()), ..alice };
-        Request::Forwarded(Box::new(Forwarded { sender: self.any_sender(), caller, version, request }))
+        Request::Forwarded(Box::new(Forwarded { sender: self.any_sender(), caller, version, request, survey: None }))
     }
 
     pub fn create_topic(&self, topic: CreatableTopic, validate_only: bool) -> Request {

@@ -42,34 +42,50 @@ export function cluster(page) {
 
 const demotion = broker => `It is demoted because ${broker.demotionReason}. It leads ${plural(broker.leaders, 'partition')}, and ${number(broker.behind)} of its replicas are outside the ISR.`;
 
+// While this page's node does not respond, its last report is no evidence that a broker is up.
+const stateOf = broker => live.lostAt && broker.state !== 'down' ? 'unknown' : broker.state;
+
+const brokenLinks = broker => `unreachable from broker${broker.unreachableFrom.length > 1 ? 's' : ''} ${broker.unreachableFrom.join(', ')}`;
+
+function brokerCount({ brokers }) {
+  const [down, unknown] = ['down', 'unknown'].map(word => brokers.filter(broker => stateOf(broker) === word).length);
+  const up = brokers.length - down - unknown;
+  if (up === brokers.length) return number(up);
+  if (unknown && !up) return 'unknown';
+  return `${up} of ${brokers.length} up${unknown ? `, ${unknown} unknown` : ''}`;
+}
+
 function facts(state) {
-  const down = state.brokers.filter(broker => broker.state === 'down').length;
-  return [fact('Brokers', down ? `${state.brokers.length - down} of ${state.brokers.length} up` : number(state.brokers.length)), fact('Topics', number(state.topics), '#/topics'),
-    fact('Partitions', number(state.partitions)), fact('Controller', !state.inContact ? 'unknown' : state.controller === null ? 'none' : `Node ${state.controller}`),
+  return [fact('Brokers', brokerCount(state)), fact('Topics', number(state.topics), '#/topics'),
+    fact('Partitions', number(state.partitions)), fact('Controller', live.lostAt || !state.inContact ? 'unknown' : state.controller === null ? 'none' : `Node ${state.controller}`),
     state.kafka && fact('Protocol', `Kafka ${state.kafka.split('-')[0]}`)];
 }
 
 function brokerTable(state, disks) {
   const row = broker => {
     const isDown = broker.state === 'down';
+    const isUnknown = stateOf(broker) === 'unknown';
     const since = state.events.find(event => event.kind === 'broker-down' && event.broker === broker.id)?.at;
     const tags = [
-      broker.id === state.controller && h('span.tag', { title: 'The active controller decides about leaders and topics' }, 'controller'),
+      isUnknown && h('span.tag.warn', { title: 'This page has no current information about the broker' }, 'unknown'),
+      !isUnknown && broker.id === state.controller && h('span.tag', { title: 'The active controller decides about leaders and topics' }, 'controller'),
       broker.id === state.node && h('span.tag.plain', { title: 'This page comes from here' }, 'this page'),
       broker.rack && h('span.tag.plain', {}, `rack ${broker.rack}`),
       broker.state === 'stopping' && h('span.tag.warn', {}, 'stopping'),
-      broker.demotionReason && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
+      broker.unreachableFrom.length > 0 && h('span.tag.bad', {}, brokenLinks(broker)),
+      broker.demotionReason && !broker.isInMaintenance && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
       broker.failedDirectories > 0 && h('span.tag.bad', {}, plural(broker.failedDirectories, 'failed disk')),
       broker.kafka !== state.kafka && broker.kafka && h('span.tag.plain', {}, `Kafka ${broker.kafka.split('-')[0]}`),
     ];
-    return h('tr', { class: isDown ? 'down' : '', 'data-key': `broker-${broker.id}`, 'data-row': true },
+    return h('tr', { class: isDown ? 'down' : isUnknown ? 'unconfirmed' : '', 'data-key': `broker-${broker.id}`, 'data-row': true },
       h('th.id', { scope: 'row' }, h('a', { href: link('brokers', broker.id) }, h('span.hidden', {}, 'Broker '), broker.id)),
       h('td.address', {}, h('span.mono', {}, broker.address ?? 'no address'), ' ', isDown
-        ? h('span.tag.bad', {}, since ? `down for ${duration(now() - since)}` : 'down') : tags),
+        ? h('span.tag.bad', {}, since ? `down for ${duration(now() - since)}` : 'down') : tags,
+        broker.isInMaintenance && h('span.tag.warn', {}, 'maintenance')),
       h('td.raft', {}, raft(broker, state)),
       h('td.num', { 'data-label': 'leads' }, number(broker.leaders)),
       h('td.num', { 'data-label': 'replicas' }, number(broker.replicas)),
-      h('td.disk', {}, isDown ? '' : disk(disks[broker.id])));
+      h('td.disk', {}, isDown || isUnknown ? '' : disk(disks[broker.id])));
   };
   return h('table.brokers', {},
     h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, h('span.hidden', {}, 'Broker')), h('th', { scope: 'col' }, 'Address'),
@@ -174,11 +190,12 @@ export function broker(page, id) {
     if (!state) return loading();
     const found = state.brokers.find(candidate => String(candidate.id) === id);
     if (!found) return trouble({ status: 404, message: `The cluster has no broker ${id}` });
-    const word = { up: 'up', down: 'down', stopping: 'being stopped' }[found.state];
+    const word = { up: 'up', down: 'down', stopping: 'being stopped', unknown: 'in an unknown state' }[stateOf(found)];
     return [
       h('header.headline', {},
         h('p.crumb', {}, h('a', { href: '#/' }, 'Cluster')),
-        h('h1', { class: found.state === 'up' ? 'good' : 'bad' }, `Broker ${id} is ${word}`),
+        h('h1', { class: { up: 'good', unknown: 'unknown' }[stateOf(found)] ?? 'bad' }, `Broker ${id} is ${word}`),
+        found.unreachableFrom.length > 0 && h('p', {}, `It is ${brokenLinks(found)}.`),
         found.demotionReason && h('p', {}, demotion(found)),
         h('dl.facts', {}, fact('Address', found.address), fact('Leads', plural(found.leaders, 'partition')),
           fact('Replicas', number(found.replicas)), fact('Behind', number(found.behind)), found.rack && fact('Rack', found.rack))),

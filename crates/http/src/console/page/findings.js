@@ -67,6 +67,7 @@ const basis = report => report?.findings.filter(finding => finding.isFromMetadat
 function verdict(worst, isChecked) {
   if (worst && TONES[worst.severity] !== 'unknown') return [TONES[worst.severity], worst.title];
   if (!isChecked) return ['unknown', 'Checking the cluster'];
+  if (worst?.kind === 'maintenance') return ['unknown', worst.title];
   return worst?.severity === 'unknown' ? ['unknown', 'No known problems'] : ['good', 'All is well'];
 }
 

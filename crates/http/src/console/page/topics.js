@@ -56,6 +56,7 @@ function health(topic) {
   if (topic.leaderless) return h('span.state.bad', {}, `${number(topic.leaderless)} offline`);
   if (topic.readOnly) return h('span.state.bad', {}, `${number(topic.readOnly)} reject writes`);
   if (topic.underReplicated) return h('span.state.warn', {}, `${number(topic.underReplicated)} not in sync`);
+  if (live.cluster?.inContact === false) return h('span.state', {}, 'unknown');
   if (topic.moving) return h('span.state', {}, `${number(topic.moving)} moving`);
   return h('span.state.good', {}, topic.isMirror ? 'local replicas in sync' : 'in sync');
 }

@@ -32,6 +32,7 @@ const FORWARDED: &[ApiKey] = &[
     ApiKey::AddRaftVoter,
     ApiKey::AlterClientQuotas,
     ApiKey::AlterConfigs,
+    ApiKey::AlterMaintenance,
     ApiKey::AlterPartitionReassignments,
     ApiKey::AlterUserScramCredentials,
     ApiKey::CreateAcls,

@@ -1,0 +1,49 @@
+//! The maintenance of a node, which only Raftsman has.
+
+use std::time::Duration;
+
+use raftsman_net::runtime::BoxFuture;
+use raftsman_protocol::messages::alter_maintenance::{AlterMaintenanceRequest, AlterMaintenanceResponse};
+
+use crate::connection::check;
+use crate::{Client, ClientError};
+
+/// Longer than a broker waits for the active controller.
+const TIMEOUT: Duration = Duration::from_secs(35);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MaintenanceAction {
+    Start,
+    /// Only asks whether the node can be stopped now.
+    Check,
+    Stop,
+}
+
+impl Client {
+    /// Starts, checks or ends the maintenance of a node. Each action may be repeated.
+    ///
+    /// # Errors
+    /// The cluster rejected the request, or no controller responded. In the latter case, the change may have been made.
+    pub fn alter_maintenance(
+        &self,
+        node_id: i32,
+        action: MaintenanceAction,
+    ) -> BoxFuture<'_, Result<AlterMaintenanceResponse, ClientError>> {
+        let action = match action {
+            MaintenanceAction::Start => "start",
+            MaintenanceAction::Check => "check",
+            MaintenanceAction::Stop => "stop",
+        };
+        Box::pin(async move {
+            let what = &format!("maintenance of node {node_id}");
+            let request = &AlterMaintenanceRequest { node_id, action: action.into() };
+            let ask = move || async move {
+                let connection = self.connection_at_level(5, "maintenance").await?;
+                let response = connection.request_slow(request, 0, TIMEOUT).await?;
+                check(response.error_code, response.error_message.as_deref(), || what.clone())?;
+                Ok(response)
+            };
+            self.retried(what, ask).await
+        })
+    }
+}

@@ -1,0 +1,201 @@
+//! Handles AlterMaintenance. Maintenance is a demotion that only an operator ends, so `brokers::demotion` moves the
+//! leaderships. This module decides whether the cluster can do without the node.
+
+use std::collections::BTreeSet;
+
+use raftsman_metadata::{Demotion, MetadataImage, MetadataRecord, Operation, Resource, features};
+use raftsman_protocol::messages::alter_maintenance::{AlterMaintenanceRequest, AlterMaintenanceResponse};
+use raftsman_types::{BrokerId, ErrorCode, listed, plural};
+use rand::Rng;
+
+use super::call::Call;
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError};
+
+const MAX_NAMES: usize = 10;
+
+/// Which nodes have responded since a request arrived, and have the metadata of that moment. The metadata alone shows
+/// a failed broker as unfenced until its session expires, and never shows a failed voter.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NodeSurvey {
+    pub responsive_brokers: BTreeSet<BrokerId>,
+    pub responsive_voters: Vec<BrokerId>,
+    pub missing_voters: Vec<BrokerId>,
+}
+
+impl NodeSurvey {
+    fn is_voter(&self, node: BrokerId) -> bool {
+        self.responsive_voters.contains(&node) || self.missing_voters.contains(&node)
+    }
+}
+
+pub(super) fn alter_maintenance(
+    call: &Call<'_>,
+    request: &AlterMaintenanceRequest,
+    _rng: &mut impl Rng,
+) -> Decision<AlterMaintenanceResponse> {
+    decide(call, BrokerId(request.node_id), &request.action).unwrap_or_else(|error| {
+        Decision::unchanged(AlterMaintenanceResponse {
+            error_code: error.code.code(),
+            error_message: Some(error.message.into()),
+            ..Default::default()
+        })
+    })
+}
+
+fn decide(call: &Call<'_>, node: BrokerId, action: &str) -> Result<Decision<AlterMaintenanceResponse>, RequestError> {
+    let reject = |code, message| Err(RequestError { code, message });
+    let image = call.context.image;
+    if !call.is_authorized(Operation::Alter, Resource::Cluster) {
+        let message = "Cluster authorization failed: maintenance needs Alter on the cluster.";
+        return reject(ErrorCode::ClusterAuthorizationFailed, message.to_owned());
+    }
+    if !features::has_demotion_causes(image) {
+        return reject(ErrorCode::UnsupportedVersion, "Maintenance needs raftsman.metadata.version=5.".to_owned());
+    }
+    let was_in_maintenance = image.is_in_maintenance(node);
+    let nodes = BTreeSet::from_iter(image.brokers.keys().chain(call.context.controllers.0.keys()));
+    if !was_in_maintenance && !nodes.contains(&node) && !call.survey.is_some_and(|survey| survey.is_voter(node)) {
+        let message = format!("The cluster has no node {node}. Its nodes are {}.", listed(nodes, MAX_NAMES));
+        return reject(ErrorCode::InvalidRequest, message);
+    }
+    let mut draft = Draft::new(image);
+    let pending = match (action, call.survey) {
+        ("start", Some(survey)) => {
+            if let Some(obstacle) = obstacle(call.context, survey, node) {
+                let state = if was_in_maintenance { "remains in maintenance, but " } else { "" };
+                let message = format!("Node {node} {state}cannot be stopped safely: {obstacle}");
+                return reject(ErrorCode::PolicyViolation, message);
+            }
+            if !was_in_maintenance {
+                draft.push(MetadataRecord::SetDemotion { broker: node, demotion: Some(Demotion::MAINTENANCE) });
+            }
+            remaining_role(image, node)
+        }
+        ("check", Some(survey)) => obstacle(call.context, survey, node).or_else(|| remaining_role(image, node)),
+        ("stop", _) => {
+            if was_in_maintenance {
+                draft.push(MetadataRecord::SetDemotion { broker: node, demotion: None });
+            }
+            None
+        }
+        _ => return reject(ErrorCode::InvalidRequest, "The action must be start, check or stop.".to_owned()),
+    };
+    let pending = pending.map(Into::into);
+    Ok(draft.finish(AlterMaintenanceResponse { was_in_maintenance, pending, ..Default::default() }))
+}
+
+/// What the node has yet to hand over.
+fn remaining_role(image: &MetadataImage, node: BrokerId) -> Option<String> {
+    let partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
+    let led = partitions.filter(|partition| partition.leader == Some(node)).count();
+    if led > 0 {
+        return Some(format!("it still leads {led} partition{}", plural(led)));
+    }
+    image.controller.is_some_and(|(active, _)| active == node).then(|| "it is still the active controller".to_owned())
+}
+
+/// Why the cluster cannot do without the node, and the remedy.
+fn obstacle(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) -> Option<String> {
+    let image = context.image;
+    if let Some(other) = image.demotions.keys().find(|id| **id != node && image.is_in_maintenance(**id)) {
+        return Some(format!(
+            "node {other} is in maintenance. End that first with `raftsman maintenance stop {other}`"
+        ));
+    }
+    if let Some(link) = image.broken_links().find(|link| link.from != node && link.to != node) {
+        return Some(format!("{link}. Repair the network first"));
+    }
+    lost_majority(survey, node)
+        .or_else(|| too_few_replicas(image, node))
+        .or_else(|| too_few_in_sync(context, survey, node))
+        .or_else(|| last_broker(context, survey, node))
+}
+
+fn lost_majority(survey: &NodeSurvey, node: BrokerId) -> Option<String> {
+    let voters = survey.responsive_voters.len() + survey.missing_voters.len();
+    let remaining = survey.responsive_voters.iter().filter(|id| **id != node).count();
+    if !survey.is_voter(node) || remaining > voters / 2 {
+        return None;
+    }
+    let missing = listed(survey.missing_voters.iter().filter(|id| **id != node), MAX_NAMES);
+    let remedy = match voters {
+        ..3 => "Add controllers until there are three".to_owned(),
+        _ => format!("First start these voters, or let them catch up: {missing}"),
+    };
+    Some(format!("the quorum would lose its majority, with {remaining} of {voters} voters left. {remedy}"))
+}
+
+/// Finds the topics that depend on the node even if all replicas are in sync, now or after their reassignment.
+fn too_few_replicas(image: &MetadataImage, node: BrokerId) -> Option<String> {
+    let mut topics = BTreeSet::new();
+    let mut factor = 0;
+    for topic in image.topics.values() {
+        for partition in topic.partitions.values() {
+            let kept = || partition.replicas.iter().filter(|id| !partition.removing_replicas.contains(id));
+            let needed = image.min_insync_replicas(topic, partition);
+            if kept().any(|id| *id == node) && kept().count() <= needed {
+                topics.insert(&*topic.name);
+                factor = factor.max(needed + 1);
+            }
+        }
+    }
+    (!topics.is_empty()).then(|| {
+        // The effective minimum is capped at the number of replicas, so a second replica may raise it to two.
+        let factor = factor.max(image.brokers.len().min(3));
+        let remedy = match factor <= image.brokers.len() {
+            true => format!("Add replicas with `raftsman balance --min-replication-factor {factor} --execute`"),
+            false => "Add a broker and a replica, or lower min.insync.replicas".to_owned(),
+        };
+        let topics = listed(topics, MAX_NAMES);
+        format!("the replication factor of these topics does not exceed min.insync.replicas: {topics}. {remedy}")
+    })
+}
+
+fn too_few_in_sync(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) -> Option<String> {
+    let image = context.image;
+    let mut partitions = Vec::new();
+    let mut brokers = BTreeSet::new();
+    for topic in image.topics.values() {
+        for (index, partition) in topic.partitions.iter().filter(|(_, partition)| partition.has_replica(node)) {
+            let others = || partition.replicas.iter().copied().filter(|id| *id != node);
+            let is_reliable = |id: &BrokerId| partition.isr.contains(id) && impairment(context, survey, *id).is_none();
+            if others().filter(is_reliable).count() < image.min_insync_replicas(topic, partition) {
+                partitions.push(format!("{}-{index}", topic.name));
+                brokers.extend(others().filter(|id| !is_reliable(id)));
+            }
+        }
+    }
+    let cause = |id| format!("broker {id} {}", impairment(context, survey, id).unwrap_or("is not in sync"));
+    let causes = match brokers.is_empty() {
+        true => "a reassignment is in progress".to_owned(),
+        false => listed(brokers.into_iter().map(cause), MAX_NAMES),
+    };
+    (!partitions.is_empty()).then(|| {
+        format!(
+            "{} would fall below min.insync.replicas, because {causes}. Try again when `raftsman health` prints OK",
+            listed(partitions, MAX_NAMES)
+        )
+    })
+}
+
+/// Clients need a broker even if the node has no partitions.
+fn last_broker(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) -> Option<String> {
+    let mut others = context.image.brokers.keys().filter(|id| **id != node);
+    (context.image.is_active(node) && others.all(|id| impairment(context, survey, *id).is_some()))
+        .then(|| "no other broker can serve clients. Start or repair one first".to_owned())
+}
+
+/// Why the cluster cannot rely on a broker.
+fn impairment(context: &DecisionContext<'_>, survey: &NodeSurvey, id: BrokerId) -> Option<&'static str> {
+    if !context.image.is_active(id) {
+        Some("is down")
+    } else if (context.is_stopping)(id) {
+        Some("is stopping")
+    } else if context.reports.fitness().is_full(id) {
+        Some("has a full disk")
+    } else if context.image.is_demoted(id) {
+        Some("is demoted")
+    } else {
+        (!survey.responsive_brokers.contains(&id)).then_some("does not respond")
+    }
+}

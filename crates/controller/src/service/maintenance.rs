@@ -1,0 +1,57 @@
+//! Finds out which nodes are alive, before the controller decides whether one may be stopped.
+
+use std::time::Duration;
+
+use raftsman_rpc::controller::BrokerPosition;
+use raftsman_types::BrokerId;
+use tokio::time::{Instant, sleep};
+
+use crate::decide::NodeSurvey;
+use crate::raft::Quorum;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
+const VOTER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Waits until all voters and unfenced brokers other than `node` have responded, or until `timeout`. Returns `None` if
+/// this controller loses its leadership, because the nodes then respond to its successor.
+pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
+    quorum: &Quorum,
+    broker_positions: impl Fn() -> F,
+    node: BrokerId,
+    timeout: Duration,
+) -> Option<NodeSurvey> {
+    let began = Instant::now();
+    let version = quorum.feed().image().version;
+    let before = quorum.state();
+    let term = before.leads_in_term?;
+    let log_end = before.members.iter().map(|member| member.last_log_index).max()?;
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let waited = began.elapsed();
+        let mut survey = NodeSurvey::default();
+        for position in broker_positions().await {
+            if u128::from(position.ms_since_heartbeat) < waited.as_millis() && position.metadata_version >= version {
+                survey.responsive_brokers.insert(BrokerId(position.broker_id));
+            }
+        }
+        let state = quorum.state();
+        if state.leads_in_term != Some(term) {
+            return None;
+        }
+        for voter in state.members.iter().filter(|member| member.is_voter) {
+            let id = voter.node.node_id;
+            let has_responded = id == quorum.node_id() || quorum.contact(voter).responded_at > Some(began);
+            match has_responded && voter.last_log_index >= log_end {
+                true => survey.responsive_voters.push(id),
+                false => survey.missing_voters.push(id),
+            }
+        }
+        let image = quorum.feed().image();
+        let mut brokers = image.brokers.keys().filter(|id| **id != node && image.is_active(**id));
+        let awaits_broker = brokers.any(|id| !survey.responsive_brokers.contains(id));
+        let awaits_voter = waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| *id != node);
+        if waited >= timeout || !(awaits_broker || awaits_voter) {
+            return Some(survey);
+        }
+    }
+}
