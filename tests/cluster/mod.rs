@@ -24,6 +24,7 @@ pub mod proxy;
 pub mod registry;
 mod schemas;
 mod short_commands;
+mod silent_failure;
 mod slow_clients;
 mod stale_replicas;
 mod takeover;

@@ -3,10 +3,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use raftsman_net::ExpectedNode;
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_protocol::{ApiKey, Str};
-use raftsman_types::{CollectMap, ErrorCode, StableSort};
+use raftsman_types::{BrokerId, CollectMap, ErrorCode, StableSort};
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
@@ -142,7 +143,7 @@ impl Client {
             if let Some(connection) = slot.as_ref().filter(|c| !c.is_closed()) {
                 return Ok(connection.clone());
             }
-            let opened = Connection::open(host, port, &self.inner.options).await;
+            let opened = self.open(id, host, port).await;
             {
                 let mut unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
                 match &opened {
@@ -154,6 +155,17 @@ impl Client {
             *slot = Some(connection.clone());
             Ok(connection)
         })
+    }
+
+    /// Connects to a server and checks its identity, unless it is a bootstrap server, whose `id` is negative.
+    async fn open(&self, id: i32, host: &str, port: u16) -> Result<Connection, ClientError> {
+        let connection = Connection::open(host, port, self.options()).await?;
+        if id >= 0 {
+            let cluster_id = self.metadata().cluster_id.clone();
+            let expected = ExpectedNode { cluster_id: cluster_id.as_deref(), node_id: BrokerId(id) };
+            connection.verify(expected, self.options().connect_timeout).await?;
+        }
+        Ok(connection)
     }
 
     /// Brokers that could not be reached at the last attempt, and the reasons. Calls continue to

@@ -3,7 +3,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use raftsman_net::runtime::boxed;
-use raftsman_net::{ExchangeError, PipelinedExchange, ServedVersions};
+use raftsman_net::{ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::{ApiKey, Message, Request, Str};
 use raftsman_types::ErrorCode;
@@ -74,6 +74,18 @@ impl Connection {
             return Err(ClientError::server(response.error_code, None, || format!("ApiVersions to {}", self.address)));
         }
         Ok(ServedVersions::new(&response))
+    }
+
+    /// Fails if the server says that it is not the expected node.
+    pub(crate) async fn verify(&self, expected: ExpectedNode<'_>, timeout: Duration) -> Result<(), ClientError> {
+        let Some(request) = expected.request(&self.versions) else { return Ok(()) };
+        self.throttle.wait().await;
+        let response = self.exchange.ask(&request, ExpectedNode::VERSION, timeout).await;
+        let response = response.map_err(|error| self.error(error))?;
+        self.throttle.note(response.throttle_time_ms);
+        expected
+            .check(&response)
+            .map_err(|error| ClientError::WrongNode { address: self.address.clone(), cause: error.to_string() })
     }
 
     /// The server's address, `host:port`.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fake_broker::{FakeBroker, Reaction};
-use raftsman_client::{Client, ClientOptions, Delivery, Producer, ProducerOptions, ProducerRecord};
+use raftsman_client::{Client, ClientOptions, Delivery, Lane, Producer, ProducerOptions, ProducerRecord};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 async fn producer(broker: &FakeBroker) -> Producer {
@@ -151,4 +151,15 @@ async fn a_leader_counts_as_not_serving_only_while_it_rejects() {
         let partitions = [TopicPartition { topic: "t".into(), partition: 0 }];
         assert_eq!(client.unserved_partitions(partitions, Duration::from_secs(max_wait)).await.len(), unserved);
     }
+}
+
+#[tokio::test]
+async fn a_connection_to_the_wrong_node_is_not_kept() {
+    let broker = FakeBroker::start(Vec::new()).await;
+    broker.set_another_node(true);
+    let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
+    let error = client.connection(1, Lane::Ordinary).await.unwrap_err();
+    assert!(error.is_retriable() && error.to_string().contains("another node"), "{error}");
+    broker.set_another_node(false);
+    client.connection(1, Lane::Ordinary).await.unwrap();
 }

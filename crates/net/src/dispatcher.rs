@@ -2,6 +2,7 @@ use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -133,5 +134,11 @@ pub trait ConnectionDispatcher: Send {
     /// wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
+    }
+
+    /// Ready when the connection should be closed to make the client refresh its metadata. The dispatched requests
+    /// still get their responses, and later requests are discarded. Called whenever the connection is polled.
+    fn poll_close(&mut self, _cx: &mut Context<'_>) -> Poll<()> {
+        Poll::Pending
     }
 }

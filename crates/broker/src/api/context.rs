@@ -8,6 +8,7 @@ use raftsman_types::Caller;
 
 use super::blocked_offsets::BlockedOffsets;
 use super::data_path::DataPath;
+use super::failover_close::FailoverClose;
 use super::fetch_sessions::FetchSessions;
 use super::produce_queue::ProduceHistory;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
@@ -66,6 +67,7 @@ pub struct BrokerState {
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
     pub data_path: DataPath,
+    pub failover_close: Arc<FailoverClose>,
     pub fetch_sessions: FetchSessions,
     pub blocked_offsets: BlockedOffsets,
     /// The memory budget that limits the total size of the responses that clients have not read yet.

@@ -1,4 +1,4 @@
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use raftsman_protocol::Str;
@@ -14,6 +14,8 @@ pub struct ProduceHistory {
     /// The rejected batches of idempotent producers. An in-flight batch that follows a rejected batch gets the same
     /// error as the rejected batch, rather than OUT_OF_ORDER_SEQUENCE_NUMBER.
     pub rejected_batches: Mutex<RejectedBatches>,
+    /// Whether the most recent request was from an idempotent producer.
+    pub is_idempotent: AtomicBool,
     /// The queue of requests that are waiting to append their batches.
     pub queue: ProduceQueue,
     /// The most recent pair of transactional id and producer id that a transaction coordinator has verified.

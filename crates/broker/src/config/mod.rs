@@ -114,6 +114,8 @@ pub struct BrokerConfig {
     pub producer_id_expiration_ms: i64,
     /// `log.durability` (Raftsman only): whether in-sync replicas flush an acks=all write before it is acknowledged.
     pub durability: Durability,
+    /// `connections.failover.close.enable` (Raftsman only).
+    pub failover_close: bool,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
     /// `delete.topic.enable`.
@@ -193,6 +195,7 @@ impl BrokerConfig {
             high_watermark_checkpoint_interval: Duration::from_secs(5),
             producer_id_expiration_ms: 86_400_000,
             durability: Durability::Flushed,
+            failover_close: true,
             controlled_shutdown: true,
             delete_topic: true,
             serves_schemas: false,

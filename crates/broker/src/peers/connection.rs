@@ -1,6 +1,5 @@
-use raftsman_net::{Exchange, ExchangeError, Security, ServedVersions};
-use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
-use raftsman_protocol::{Request, Str};
+use raftsman_net::{Exchange, ExchangeError, ExpectedNode, Security, ServedVersions};
+use raftsman_protocol::{ApiKey, Request, Str};
 use raftsman_types::BrokerId;
 
 use super::PeerError;
@@ -16,23 +15,23 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects to a broker, and sends ApiVersions to learn which API versions the broker supports.
+    /// Connects to a broker, checks its identity, and learns which API versions it supports.
     pub async fn open(
-        broker: BrokerId,
+        expected: ExpectedNode<'_>,
         host: &str,
         port: u16,
         client_id: Str,
         security: &Security,
     ) -> Result<Connection, PeerError> {
         let address = raftsman_net::join_host_port(host, port);
-        let exchange = match raftsman_net::connect(host, port, security).await {
+        let broker = expected.node_id;
+        let mut exchange = match raftsman_net::connect(host, port, security).await {
             Ok(stream) => Exchange::new(stream, Some(client_id), MAX_RESPONSE_BYTES),
             Err(error) => return Err(PeerError::Connection { broker, address, error }),
         };
-        let mut connection = Connection { broker, address, exchange, versions: ServedVersions::default() };
-        let served = connection.ask_unchecked(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION).await?;
-        connection.versions = ServedVersions::new(&served);
-        Ok(connection)
+        let versions = exchange.negotiate(expected).await;
+        let versions = versions.map_err(|error| peer_error(broker, &address, ApiKey::ApiVersions, error))?;
+        Ok(Connection { broker, address, exchange, versions })
     }
 
     /// Whether the connection cannot be reused: the broker has closed it or sent unsolicited data, or the SASL session
@@ -47,15 +46,14 @@ impl Connection {
         if !R::KEY.is_extension() && !self.versions.of(R::KEY).is_some_and(|served| served.contains(&version)) {
             return Err(PeerError::Unsupported { broker: self.broker, api: R::KEY, version });
         }
-        self.ask_unchecked(request, version).await
+        self.exchange.ask(request, version).await.map_err(|error| peer_error(self.broker, &self.address, R::KEY, error))
     }
+}
 
-    async fn ask_unchecked<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, PeerError> {
-        let broker = self.broker;
-        self.exchange.ask(request, version).await.map_err(|error| match error {
-            ExchangeError::Io(error) => PeerError::Connection { broker, address: self.address.clone(), error },
-            ExchangeError::Encode(error) => PeerError::Unwritable(error),
-            ExchangeError::Decode(error) => PeerError::Malformed { broker, api: R::KEY, error },
-        })
+fn peer_error(broker: BrokerId, address: &str, api: ApiKey, error: ExchangeError) -> PeerError {
+    match error {
+        ExchangeError::Io(error) => PeerError::Connection { broker, address: address.to_owned(), error },
+        ExchangeError::Encode(error) => PeerError::Unwritable(error),
+        ExchangeError::Decode(error) => PeerError::Malformed { broker, api, error },
     }
 }

@@ -1,10 +1,11 @@
 use std::collections::{HashMap, HashSet};
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_net::Security;
+use raftsman_net::{ExpectedNode, Security};
 use raftsman_protocol::Request;
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
@@ -36,6 +37,8 @@ impl Peers {
     /// pool's users, so that the pool knows every broker that they know.
     pub fn publish(&self, image: &Arc<MetadataImage>) {
         self.image.send_replace(Arc::clone(image));
+        // A fenced broker may have left without closing its connections, and may return on another host.
+        self.idle.lock().retain(|broker, _| is_present(image, *broker));
     }
 
     /// Returns the metadata image that was last passed to [`Peers::publish`].
@@ -100,10 +103,28 @@ impl Peers {
                 result => return self.keep(kept, result),
             }
         }
-        let client_id = super::client_id::of_broker(&self.image(), self.own_id).into();
-        let mut fresh = Connection::open(broker, &host, port, client_id, &self.security).await?;
+        let mut fresh = self.open(broker).await?;
         let result = fresh.ask(request, version).await;
         self.keep(fresh, result)
+    }
+
+    /// Whether a broker neither responds to a new connection within `timeout` nor refuses it.
+    pub(crate) async fn is_silent(&self, broker: BrokerId, timeout: Duration) -> bool {
+        match tokio::time::timeout(timeout, self.open(broker)).await {
+            Ok(Err(PeerError::Connection { error, .. })) => {
+                matches!(error.kind(), ErrorKind::HostUnreachable | ErrorKind::NetworkUnreachable)
+            }
+            Ok(_) => false,
+            Err(_) => true,
+        }
+    }
+
+    async fn open(&self, broker: BrokerId) -> Result<Connection, PeerError> {
+        let (host, port) = self.address_of(broker)?;
+        let image = self.image();
+        let client_id = super::client_id::of_broker(&image, self.own_id).into();
+        let expected = ExpectedNode { cluster_id: image.cluster_id.as_deref(), node_id: broker };
+        Connection::open(expected, &host, port, client_id, &self.security).await
     }
 
     fn address_of(&self, broker: BrokerId) -> Result<(Arc<str>, u16), PeerError> {

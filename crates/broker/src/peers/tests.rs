@@ -6,7 +6,7 @@ use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::Partition;
 use raftsman_metadata::{BrokerRegistration, BrokerState, Durability, Listener, MetadataImage};
 use raftsman_protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
-use raftsman_protocol::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use raftsman_protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::messages::write_txn_markers::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopic, WritableTxnMarkerTopicResult,
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -65,7 +65,10 @@ async fn serve(mut stream: TcpStream, asked: mpsc::UnboundedSender<Asked>) {
         let (version, id) = (header.api_version, header.correlation_id);
         let frame = if header.api_key == ApiKey::ApiVersions.code() {
             let markers = ApiVersion { api_key: ApiKey::WriteTxnMarkers.code(), min_version: 1, max_version: 2 };
-            let response = ApiVersionsResponse { api_keys: vec![markers], ..Default::default() };
+            let versions = ApiVersion { api_key: header.api_key, min_version: 0, max_version: 5 };
+            let is_meant = [-1, OTHER.0].contains(&ApiVersionsRequest::decode(&mut reader, version).unwrap().node_id);
+            let error_code = if is_meant { 0 } else { ErrorCode::RebootstrapRequired.code() };
+            let response = ApiVersionsResponse { error_code, api_keys: vec![markers, versions], ..Default::default() };
             encode_response(ApiKey::ApiVersions, version, id, &response)
         } else {
             let request = WriteTxnMarkersRequest::decode(&mut reader, version).unwrap();
@@ -112,7 +115,7 @@ fn image(port: u16, state: BrokerState) -> Arc<MetadataImage> {
         log_durability: Durability::Flushed,
         is_cordoned: false,
     };
-    let mut image = MetadataImage::default();
+    let mut image = MetadataImage { cluster_id: Some("c".into()), ..MetadataImage::default() };
     image.brokers.insert(OTHER, Arc::new(broker));
     Arc::new(image)
 }
@@ -194,4 +197,27 @@ async fn nobody_waits_for_a_broker_that_was_fenced() {
     let _pending = other.next().await;
     peers.publish(&image(other.port, BrokerState::Fenced));
     assert_eq!(asked.await.unwrap(), all(ErrorCode::NetworkException));
+}
+
+#[tokio::test]
+async fn a_node_at_the_address_of_another_broker_gets_no_request() {
+    let (mut other, peers) = OtherBroker::start().await;
+    let mut image = (*peers.image()).clone();
+    let moved = BrokerRegistration { id: BrokerId(3), ..(**image.broker(OTHER).unwrap()).clone() };
+    image.brokers.insert(moved.id, Arc::new(moved));
+    peers.publish(&Arc::new(image));
+    let error = peers.ask(BrokerId(3), &WriteTxnMarkersRequest::default(), 1, LIMIT).await.unwrap_err();
+    assert!(error.to_string().contains("leads to another node"), "{error}");
+    assert!(other.asked.try_recv().is_err());
+}
+
+#[tokio::test]
+async fn a_broker_is_silent_only_if_it_neither_responds_nor_refuses() {
+    let (_running, peers) = OtherBroker::start().await;
+    assert!(!peers.is_silent(OTHER, LIMIT).await);
+    let frozen = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    peers.publish(&image(frozen.local_addr().unwrap().port(), BrokerState::Fenced));
+    assert!(peers.is_silent(OTHER, Duration::from_millis(50)).await);
+    drop(frozen);
+    assert!(!peers.is_silent(OTHER, LIMIT).await, "the process was killed");
 }

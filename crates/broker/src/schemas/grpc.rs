@@ -45,7 +45,7 @@ impl SchemaService {
                 return leader::read(&self.0.replicas, from.at, after, waits).await.map_err(|error| error.to_string());
             }
             let request = ReadRequest { topic_id: id_bytes(from.at.topic_id.0), after, waits };
-            let reply = self.client(from.leader)?.read(request).await;
+            let reply = self.client(from.leader)?.read(request).await.inspect_err(|_| self.disconnect());
             reply.map(tonic::Response::into_inner).map_err(|status| describe(from.leader, &status))
         };
         let late = || format!("its leader, broker {}, did not respond in time", from.leader);
@@ -69,7 +69,13 @@ impl SchemaService {
         }
         let RestRequest { method, path, query, body, extended } = request.clone();
         let request = ChangeRequest { caller: Some(caller_to_pb(caller)), method, path, query, body, extended };
-        match self.client(leader).map_err(ChangeError::NotWritten)?.change(request).await {
+        match self
+            .client(leader)
+            .map_err(ChangeError::NotWritten)?
+            .change(request)
+            .await
+            .inspect_err(|_| self.disconnect())
+        {
             Ok(reply) => {
                 let ChangeReply { status, body } = reply.into_inner();
                 Ok(Response { status: status.try_into().unwrap_or(500), body })
@@ -79,6 +85,11 @@ impl SchemaService {
             }
             Err(status) => Err(ChangeError::Unknown(describe(leader, &status))),
         }
+    }
+
+    /// Drops the cached connection after a failed request, because the leader's address may have led to another node.
+    fn disconnect(&self) {
+        *self.0.link.lock() = None;
     }
 
     fn client(&self, leader: BrokerId) -> Result<SchemasClient<Channel>, String> {

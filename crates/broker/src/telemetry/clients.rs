@@ -40,10 +40,14 @@ impl ReportingClient {
     /// because librdkafka prints a line to standard error when it gets a nonzero ID. All other clients get a nonzero
     /// ID, which the Java client requires.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
-        let is_librdkafka = self.software_name.starts_with("confluent-kafka-")
-            || [&self.software_name, &self.software_version].iter().any(|text| text.contains("rdkafka"));
+        let is_librdkafka = is_librdkafka(&self.software_name, &self.software_version);
         if is_librdkafka && wanted.metrics.is_empty() { Uuid::ZERO } else { self.instance_id }
     }
+}
+
+/// Whether the software name and version from ApiVersions are those of librdkafka or one of its bindings.
+pub(crate) fn is_librdkafka(name: &str, version: &str) -> bool {
+    name.starts_with("confluent-kafka-") || name.contains("rdkafka") || version.contains("rdkafka")
 }
 
 /// The metrics that a client should push, and the push interval.

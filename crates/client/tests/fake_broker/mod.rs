@@ -48,6 +48,7 @@ struct State {
     /// How many more responses about topics say that they are unknown.
     unknown_responses: u32,
     has_not_joined: bool,
+    is_another_node: bool,
 }
 
 /// The broker; it ends with the test's runtime.
@@ -79,6 +80,11 @@ impl FakeBroker {
     /// Lets it respond as a broker that has started, but not joined its cluster: it knows of no brokers.
     pub fn has_not_joined(&self) {
         self.state.lock().unwrap().has_not_joined = true;
+    }
+
+    /// Sets whether it denies being the node that a client expects.
+    pub fn set_another_node(&self, is_another_node: bool) {
+        self.state.lock().unwrap().is_another_node = is_another_node;
     }
 
     /// Where it listens.
@@ -114,6 +120,10 @@ async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<Stat
         let mut reader = Reader::new(frame.into());
         let header = RequestHeader::decode(&mut reader).unwrap();
         let response = match ApiKey::from_code(header.api_key).unwrap() {
+            ApiKey::ApiVersions if header.api_version >= 5 && state.lock().unwrap().is_another_node => {
+                let error_code = ErrorCode::RebootstrapRequired.code();
+                reply(&header, &ApiVersionsResponse { error_code, ..Default::default() })
+            }
             ApiKey::ApiVersions => reply(&header, &api_versions()),
             ApiKey::Metadata => {
                 let request = MetadataRequest::decode(&mut reader, header.api_version).unwrap();
@@ -176,7 +186,7 @@ fn metadata(address: SocketAddr) -> MetadataResponse {
     };
     let partition = MetadataResponsePartition { leader_id: 1, ..Default::default() };
     let topic = MetadataResponseTopic { name: Some(Str::from("t")), partitions: vec![partition], ..Default::default() };
-    MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() }
+    MetadataResponse { cluster_id: Some("c".into()), brokers: vec![broker], topics: vec![topic], ..Default::default() }
 }
 
 fn list_offsets(state: &mut State) -> ListOffsetsResponse {

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use parking_lot::Mutex;
 use raftsman_balancer::{MAX_BYTES, Space};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
-use raftsman_net::{Exchange, Security};
+use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 use tokio::time::{Instant, timeout};
@@ -47,7 +47,7 @@ impl LoadSurvey {
             return figures.clone();
         }
         let present = image.brokers.values().filter(|broker| broker.state == BrokerState::Unfenced);
-        let asked = present.map(async |broker| match timeout(RESPONSE_TIMEOUT, self.ask(broker)).await {
+        let asked = present.map(async |broker| match timeout(RESPONSE_TIMEOUT, self.ask(image, broker)).await {
             Ok(Ok(response)) => Some((broker, response)),
             Ok(Err(error)) => {
                 tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: {error}");
@@ -71,10 +71,11 @@ impl LoadSurvey {
         figures
     }
 
-    async fn ask(&self, broker: &BrokerRegistration) -> io::Result<DescribeLogDirsResponse> {
+    async fn ask(&self, image: &MetadataImage, broker: &BrokerRegistration) -> io::Result<DescribeLogDirsResponse> {
         let listener = broker.inter_broker().ok_or_else(|| invalid("it has no inter-broker listener"))?;
         let stream = raftsman_net::connect(&listener.host, listener.port, &self.security).await?;
         let mut exchange = Exchange::new(stream, Some("balancer".into()), MAX_RESPONSE_BYTES);
+        exchange.negotiate(ExpectedNode { cluster_id: image.cluster_id.as_deref(), node_id: broker.id }).await?;
         let response = exchange.ask(&DescribeLogDirsRequest { topics: None }, VERSION).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(response),

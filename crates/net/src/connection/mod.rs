@@ -1,13 +1,13 @@
 //! Serves one connection in Kafka's protocol.
 
 pub(crate) mod byte_budget;
+mod end;
 pub(crate) mod frame_reader;
 pub(crate) mod grpc;
 pub(crate) mod identity;
 mod output;
 mod pipeline;
 
-use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -20,6 +20,7 @@ use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
 
 use crate::connection::byte_budget::{ByteBudget, Charge};
+pub(crate) use crate::connection::end::End;
 use crate::connection::frame_reader::{FrameError, FrameReader};
 use crate::connection::identity::Identity;
 use crate::connection::output::Output;
@@ -28,7 +29,6 @@ use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
-use crate::limits::pending_authentications::Overdue;
 use crate::metrics::NetworkMetrics;
 use crate::panics::contain;
 use crate::sasl::Step;
@@ -55,38 +55,6 @@ const MAX_ROUNDS: usize = 16;
 
 /// Prefix of the client id in requests that brokers send to each other in Kafka's protocol.
 pub const BROKER_CLIENT_PREFIX: &str = "broker-";
-
-/// Why a connection ended.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum End {
-    #[error("closed by the client")]
-    Client,
-    #[error("a first request was not complete after {0:?}")]
-    FirstRequest(Duration),
-    #[error("no data arrived within {0:?} of connecting, and more than half of max.connections are in use")]
-    Silent(Duration),
-    #[error(
-        "max.connections or max.connections.per.ip is reached, and the remaining connections are reserved for \
-         brokers; or the address exceeds connection_creation_rate"
-    )]
-    Full,
-    #[error("the memory budget is exhausted, and the client has read no responses for {STALLED_WHEN_SPENT:?}")]
-    Stalled,
-    #[error("the client stalled in the middle of a request")]
-    HalfSent,
-    #[error("idle for {0:?}")]
-    Idle(Duration),
-    #[error("{0}")]
-    Handshake(io::Error),
-    #[error("{0}")]
-    Overdue(Overdue),
-    #[error("{0}")]
-    Frame(#[from] FrameError),
-    #[error("{0}")]
-    CloseReason(#[from] CloseReason),
-    #[error("{0}")]
-    Io(#[from] io::Error),
-}
 
 /// What all connections of a broker share.
 #[derive(Clone)]
@@ -198,6 +166,11 @@ impl Connection {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
         self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled)));
         self.socket.put_back(self.reader.into_rest());
+        if matches!(end, End::Refresh)
+            && let Err(error) = Box::pin(end::close_gracefully(&mut self.socket)).await
+        {
+            return (error.into(), self.socket, self.identity);
+        }
         Box::pin(self.identity.linger_after_rejection(&mut self.socket)).await;
         (end, self.socket, self.identity)
     }
@@ -217,6 +190,9 @@ impl Connection {
     /// Dispatches, polls, writes and reads once. Returns false if there was no progress, in which case all wakers are
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+        if self.dispatcher.poll_close(cx).is_ready() {
+            self.end(End::Refresh);
+        }
         let mut progress = self.take_frames();
         // If there is still space for requests, `take_frames` has dispatched all buffered frames. Only then may the
         // socket be read below, because a read that finds EOF would discard any frames that are still buffered.

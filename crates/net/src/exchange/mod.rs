@@ -3,6 +3,7 @@
 //! An [`Exchange`] has one request at a time and needs no task. A [`PipelinedExchange`] is shared
 //! by many callers. Both use `wire` for frames and correlation ids.
 
+mod expected_node;
 mod pipelined;
 mod renewal;
 mod wire;
@@ -11,10 +12,11 @@ use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
 use bytes::{Bytes, BytesMut};
-use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
+use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::{AnyMessage, ApiKey, Request, Str};
 use tokio::time::Instant;
 
+pub use self::expected_node::ExpectedNode;
 pub use self::pipelined::PipelinedExchange;
 pub(crate) use self::renewal::{Ask, Renewal};
 pub use self::wire::ExchangeError;
@@ -42,6 +44,19 @@ impl Exchange {
     /// again.
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
         decode::<R>(self.round_trip(R::KEY, request, version).await, version)
+    }
+
+    /// Asks which API versions the server supports, and checks that it is the expected node.
+    ///
+    /// # Errors
+    /// As for [`Exchange::ask`]. Reaching another node is an [`ExchangeError::Io`].
+    pub async fn negotiate(&mut self, expected: ExpectedNode<'_>) -> Result<ServedVersions, ExchangeError> {
+        let served = self.ask(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION).await?;
+        let versions = ServedVersions::new(&served);
+        if let Some(request) = expected.request(&versions) {
+            expected.check(&self.ask(&request, ExpectedNode::VERSION).await?)?;
+        }
+        Ok(versions)
     }
 
     fn round_trip<'a>(

@@ -2,6 +2,7 @@
 //! do.
 
 mod authentications;
+mod closing;
 mod controller;
 mod exchange;
 mod quotas;
@@ -13,6 +14,7 @@ use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -37,6 +39,8 @@ struct Log {
     completed: Mutex<Vec<u8>>,
     release: Notify,
     released: Mutex<bool>,
+    /// The result of [`ConnectionDispatcher::poll_close`].
+    wants_close: Mutex<bool>,
     /// The results that the next calls of [`Dispatcher::admit`] return.
     admissions: Mutex<VecDeque<Result<(), Duration>>>,
 }
@@ -69,6 +73,10 @@ impl Dispatcher for TestDispatcher {
 }
 
 impl ConnectionDispatcher for TestDispatcher {
+    fn poll_close(&mut self, _cx: &mut Context<'_>) -> Poll<()> {
+        if *self.log.wants_close.lock() { Poll::Ready(()) } else { Poll::Pending }
+    }
+
     fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         let (kind, id, log) = (frame[0], frame[1], self.log.clone());
         if kind == b'x' {

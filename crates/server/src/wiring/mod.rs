@@ -94,6 +94,7 @@ pub(crate) fn broker_config(
         high_watermark_checkpoint_interval: interval(settings, node::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS),
         producer_id_expiration_ms: settings.number(node::PRODUCER_ID_EXPIRATION_MS)?,
         durability: settings.get(node::LOG_DURABILITY).unwrap_or_default(),
+        failover_close: settings.flag(node::CONNECTIONS_FAILOVER_CLOSE_ENABLE),
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         lag_groups: name_filter(settings, node::METRICS_LAG_GROUP_INCLUDE, node::METRICS_LAG_GROUP_EXCLUDE)?,

@@ -119,7 +119,7 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker>
 
 /// How long a broker stays in the broker list of Metadata responses after it has failed (see `brokers` for the reason).
 /// During that time it is not reported as any partition's leader.
-const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
+pub(in crate::api) const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 
 /// Describes topics to one client.
 struct TopicDescriber<'a> {

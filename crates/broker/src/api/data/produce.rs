@@ -1,6 +1,7 @@
 //! Produce (key 0): appends every partition's batch, then waits for the replication that `acks` requires.
 
 use std::hash::Hash;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_protocol::Str;
@@ -98,6 +99,8 @@ pub async fn handle(
         true => append_all(ctx, request.topic_data, params, &transactions, None).await,
         false => Box::pin(append_in_turn(ctx, request, params)).await,
     };
+    let first_batch = topics.iter().flat_map(|topic| &topic.appends).find_map(|append| append.batch.as_ref());
+    ctx.produced.is_idempotent.store(first_batch.is_some_and(BatchHeader::has_producer_id), Ordering::Relaxed);
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
     if acks == Some(Acks::All) || is_leader_stopping {

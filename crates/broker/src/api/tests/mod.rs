@@ -7,6 +7,7 @@ mod delete_records;
 mod deleted_topics;
 mod describe_log_dirs;
 mod empty_batches;
+mod failover_close;
 mod fetch_memory;
 mod fetch_sessions;
 mod find_coordinator;
@@ -51,7 +52,7 @@ use raftsman_types::{
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 
-use super::registry::Registry;
+use super::Registry;
 use super::{BrokerState, CloseReason, FetchSessions, topic_creator};
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
@@ -139,6 +140,7 @@ impl TestBroker {
             share_states,
             share,
             client_metrics: ClientMetrics::default(),
+            failover_close: Arc::default(),
             fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
             blocked_offsets: Default::default(),
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),

@@ -382,7 +382,9 @@ where
             }
             AttemptError::Unknown(_) => sent_without_response = true,
             AttemptError::Denied(why) => return Err(ControllerError::Definite(why.clone())),
-            AttemptError::NotActive(_) | AttemptError::Unsent(_) => {}
+            // Any earlier error is more informative.
+            AttemptError::Connecting(_) if last.is_some() => continue,
+            AttemptError::NotActive(_) | AttemptError::Unsent(_) | AttemptError::Connecting(_) => {}
         }
         last = Some(error);
     }

@@ -1,5 +1,6 @@
 //! Requests to the active controller, whichever node that is.
 
+mod channels;
 mod client;
 mod directories;
 mod error;

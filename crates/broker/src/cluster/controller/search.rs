@@ -11,6 +11,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::ControllerError;
+use super::channels::Channels;
 use super::timers::{MIN_BACKOFF, Timers};
 
 /// An attempt is started only if at least this much time remains before the deadline. With less time, the attempt could
@@ -18,9 +19,6 @@ use super::timers::{MIN_BACKOFF, Timers};
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// For this long after a controller fails to respond, a `Search` tries the other controllers first.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
-/// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
-/// `request.timeout.ms` of clients.
-const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// How long this broker keeps waiting for a metadata update or a response from an inactive controller before it gives
 /// up on that controller. Some delay is normal, because an inactive controller learns of a commit only with the active
 /// controller's next message.
@@ -46,6 +44,8 @@ pub(crate) enum Purpose {
 pub(crate) enum AttemptError {
     /// The controller is not active. It may know the address of the active one.
     NotActive(Option<String>),
+    /// The connection is still being established, so the request was not sent.
+    Connecting(String),
     /// The request was not sent, or the controller rejected it without processing it.
     Unsent(String),
     /// The request was rejected for a reason that applies to every controller.
@@ -57,9 +57,8 @@ pub(crate) enum AttemptError {
 /// Finds the active controller and keeps the connections to controllers.
 pub(crate) struct Controllers {
     endpoints: Vec<String>,
-    security: Security,
     pub(crate) timers: Timers,
-    channels: Mutex<HashMap<(Purpose, String), Channel>>,
+    channels: Channels,
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
@@ -84,11 +83,11 @@ pub(crate) struct Search {
 impl Controllers {
     pub(crate) fn new(endpoints: Vec<(String, u16)>, security: Security, session_timeout: Duration) -> Controllers {
         let endpoints = endpoints.into_iter().map(|(host, port)| raftsman_net::join_host_port(&host, port)).collect();
+        let timers = Timers { session_timeout };
         Controllers {
             endpoints,
-            security,
-            timers: Timers { session_timeout },
-            channels: Mutex::default(),
+            timers,
+            channels: Channels::new(security, timers),
             active: watch::Sender::new(None),
             committed: watch::Sender::new(0),
             failures: Mutex::default(),
@@ -146,20 +145,7 @@ impl Controllers {
     /// Returns the cached connection for this purpose and address, or opens one. Connecting before the request is sent
     /// guarantees that nothing was sent if connecting fails.
     pub(crate) async fn connect(&self, purpose: Purpose, address: &str) -> Result<Channel, AttemptError> {
-        let key = (purpose, address.to_owned());
-        if let Some(channel) = self.channels.lock().get(&key) {
-            return Ok(channel.clone());
-        }
-        let endpoint = raftsman_net::endpoint(address)
-            .map_err(|e| AttemptError::Unsent(format!("{address} is not a valid address: {e}")))?;
-        let (endpoint, silence_limit) = match purpose {
-            Purpose::Forwarding => (endpoint.keep_alive_while_idle(false), FORWARDING_SILENCE_LIMIT),
-            Purpose::Requests | Purpose::Session | Purpose::Watch => (endpoint, self.timers.silence_limit()),
-        };
-        let connecting = endpoint.connect_with_connector(raftsman_net::connector(silence_limit, self.security.clone()));
-        let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
-        self.channels.lock().insert(key, channel.clone());
-        Ok(channel)
+        self.channels.get(purpose, address).await
     }
 
     /// Records that the controller at `address` responded as the active controller.
@@ -202,6 +188,7 @@ impl Controllers {
             let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
             tokio::time::sleep(OUTDATED_AFTER).await;
             if received() < wanted && self.active.borrow().as_deref().is_some_and(|active| active != address) {
+                self.channels.remove(Purpose::Watch, address);
                 return;
             }
         }
@@ -210,10 +197,15 @@ impl Controllers {
     /// Records a failed attempt, and stops treating that controller as active. If the error names the active
     /// controller, the search tries that address next.
     pub(crate) fn on_failure(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
+        // A slow connection is not a failure yet. A later attempt uses the connection, or gets its error.
+        if matches!(error, AttemptError::Connecting(_)) {
+            return;
+        }
+        self.channels.expire(address);
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
         // This controller no longer counts as active, so close the `Forwarding` connection to it. That connection's
         // long timeout would make it slow to notice if the controller dies.
-        self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
+        self.channels.remove(Purpose::Forwarding, address);
         match error {
             // Ignore a redirect to a controller that has just failed, or from a controller to itself.
             AttemptError::NotActive(Some(hint)) => {
@@ -221,13 +213,13 @@ impl Controllers {
                 search.hints += 1;
                 search.hint = is_news.then(|| hint.clone());
             }
-            AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
+            AttemptError::NotActive(None) | AttemptError::Denied(_) | AttemptError::Connecting(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
                 // If a redirect led to this controller, its address may still be queued for the current round. Remove
                 // the address, because trying an unresponsive controller again could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
-                self.channels.lock().remove(&(purpose, address.to_owned()));
+                self.channels.remove(purpose, address);
             }
         }
     }
@@ -238,6 +230,7 @@ impl Controllers {
             None if self.endpoints.is_empty() => "no controller is configured".to_owned(),
             None => "timed out before a controller could be contacted".to_owned(),
             Some(AttemptError::NotActive(_)) => "no controller is active at the moment".to_owned(),
+            Some(AttemptError::Connecting(address)) => format!("{address}: no connection yet"),
             Some(AttemptError::Unsent(why) | AttemptError::Unknown(why) | AttemptError::Denied(why)) => why,
         })
     }

@@ -22,6 +22,11 @@ impl Timers {
         (self.session_timeout / 3).clamp(MIN_SILENCE_LIMIT, MAX_SILENCE_LIMIT)
     }
 
+    /// How long a search waits for a new connection before it also tries the other controllers.
+    pub(super) fn connect_wait(self) -> Duration {
+        self.silence_limit() / 4
+    }
+
     /// How long an idempotent request waits for one controller's response before it is retried on the next controller.
     pub(crate) fn attempt_timeout(self) -> Duration {
         2 * self.silence_limit()

@@ -5,9 +5,11 @@ use raftsman_rpc::controller::{
     AdministerReply, CreateTopics, ForwardReply, ForwardRequest, administer_request::Operation,
 };
 use raftsman_types::{BrokerId, IncarnationId, ProducerId};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 
 use super::fake_controller::{FakeController, Script};
+use crate::cluster::controller::{AttemptError, Controllers, Purpose};
 use crate::cluster::{BrokerStatus, ControllerClient, ControllerError, ForwardOutcome, ProducerIds};
 
 const LONG: Duration = Duration::from_secs(20);
@@ -141,4 +143,38 @@ async fn producer_ids_come_in_blocks() {
     for expected in [1000, 1001, 1002, 1000] {
         assert_eq!(ids.next().await, Ok(ProducerId(expected)), "a block of three, then the next");
     }
+}
+
+#[tokio::test]
+async fn a_connection_that_reached_the_wrong_controller_is_replaced() {
+    let wrong = FakeController::start(Script { active: false, ..Script::default() });
+    let right = FakeController::start(Script::default());
+    let address = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let client = client(vec![("127.0.0.1".into(), address.local_addr().unwrap().port())]);
+    let targets = std::iter::once(wrong.address).chain(std::iter::repeat(right.address));
+    tokio::spawn(async move {
+        for target in targets {
+            let (mut near, _) = address.accept().await.unwrap();
+            let mut far = TcpStream::connect(target).await.unwrap();
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
+        }
+    });
+    client.register(Default::default()).await.unwrap();
+    assert_eq!(right.script(|script| script.registrations.len()), 1);
+}
+
+#[tokio::test]
+async fn a_slow_connection_continues_without_blocking_the_search() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = silent.local_addr().unwrap().to_string();
+    let security = raftsman_net::Security::SaslPlaintext(raftsman_net::SaslCredentials::plain("user", "secret"));
+    let controllers = Controllers::new(Vec::new(), security, Duration::from_secs(1));
+    let mut search = controllers.search();
+    for _ in 0..3 {
+        let error = controllers.connect(Purpose::Session, &address).await.unwrap_err();
+        assert!(matches!(error, AttemptError::Connecting(_)), "{error:?}");
+        controllers.on_failure(Purpose::Session, &address, &error, &mut search);
+    }
+    silent.accept().await.unwrap();
+    assert!(silent.into_std().unwrap().accept().is_err(), "all attempts share one connection");
 }

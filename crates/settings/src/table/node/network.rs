@@ -44,6 +44,10 @@ settings! {
          listener.name.NAME.max.connection.creation.rate adds a per-listener limit."
     CONNECTIONS_MAX_IDLE_MS: i64 = "connections.max.idle.ms", LONG, "600000", AtStart, Live;
         "Idle time after which a connection is closed. A negative value disables the timeout."
+    CONNECTIONS_FAILOVER_CLOSE_ENABLE: bool = "connections.failover.close.enable", BOOLEAN, "true", AtStart,
+        Live WhereSet;
+        "After another broker has failed silently, closes the connections of librdkafka's idempotent producers and \
+         consumers once, so that they find the new leaders without waiting for their timeout."
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live;

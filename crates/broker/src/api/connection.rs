@@ -1,0 +1,147 @@
+//! Dispatches the request frames of a client's connection to the handlers in the API table.
+
+use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
+use std::task::{self, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::FutureExt;
+use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, ResponseBudget};
+use raftsman_protocol::{ApiKey, Reader, RequestHeader};
+use raftsman_types::Caller;
+
+use super::failover_close::CloseSubscription;
+use super::produce_queue::ProduceHistory;
+use super::registry::{APIS, Api, Call, reject_version};
+use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
+use crate::quotas::{CallerQuotas, ConnectionQuotas};
+use crate::share::ShareConnection;
+
+/// Serves the APIs on every connection of a broker.
+pub struct Registry {
+    state: Arc<BrokerState>,
+    by_key: Arc<[Option<&'static Api>]>,
+}
+
+/// A client's connection. Finds the API of each request and starts its handler.
+struct ClientConnection {
+    state: Arc<BrokerState>,
+    by_key: Arc<[Option<&'static Api>]>,
+    peer: Arc<Peer>,
+    software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
+    produced: Arc<ProduceHistory>,
+    share: Arc<ShareConnection>,
+    quotas: ConnectionQuotas,
+    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
+    /// likely, so the broker reads no further request from this connection while earlier requests are running.
+    is_near_quota: bool,
+    close: CloseSubscription,
+}
+
+impl Registry {
+    pub fn new(state: Arc<BrokerState>) -> Registry {
+        let mut by_key = vec![None; ApiKey::ALL.len()];
+        for api in APIS.iter().filter(|api| !api.key.is_extension()) {
+            by_key[api.key.code() as usize] = Some(api);
+        }
+        Registry { state, by_key: by_key.into() }
+    }
+}
+
+impl Dispatcher for Registry {
+    fn admit(&self, address: IpAddr) -> Result<(), Duration> {
+        self.state.quotas.admit_connection(address)
+    }
+
+    fn response_budget(&self) -> Arc<ResponseBudget> {
+        self.state.responses.clone()
+    }
+
+    fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher> {
+        Box::new(ClientConnection {
+            state: self.state.clone(),
+            by_key: self.by_key.clone(),
+            peer: peer.clone(),
+            software: Arc::default(),
+            produced: Arc::default(),
+            share: Arc::default(),
+            quotas: ConnectionQuotas::new(
+                self.state.quotas.clone(),
+                peer.listener == self.state.config.inter_broker_listener,
+            ),
+            is_near_quota: false,
+            close: CloseSubscription::default(),
+        })
+    }
+}
+
+impl ClientConnection {
+    fn api(&self, code: i16) -> Option<&'static Api> {
+        let of_kafka = usize::try_from(code).ok().and_then(|index| *self.by_key.get(index)?);
+        of_kafka.or_else(|| APIS.iter().find(|api| api.key.code() == code))
+    }
+
+    fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, CloseReason> {
+        let request_bytes = frame.len();
+        let mut body = Reader::new(frame);
+        let header = RequestHeader::decode(&mut body)
+            .map_err(|e| CloseReason::because(format!("a malformed request header: {e}")))?;
+        let version = header.api_version;
+        let Some(api) = self.api(header.api_key) else {
+            return Err(CloseReason::because(match ApiKey::from_code(header.api_key) {
+                Some(key) => format!("{key} is not served"),
+                None => format!("no API has the key {}; is this a client of Kafka's protocol?", header.api_key),
+            }));
+        };
+        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
+        let quotas = if has_quotas { self.quotas.of(&caller)? } else { CallerQuotas::default() };
+        if !api.serves(version) {
+            return reject_version(api, &header);
+        }
+        self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { request_bytes } else { 0 });
+        let context = Arc::new(Context {
+            caller,
+            quotas,
+            permissions: api.permissions,
+            peer: self.peer.clone(),
+            software: self.software.clone(),
+            produced: self.produced.clone(),
+            share: self.share.clone(),
+            state: self.state.clone(),
+        });
+        let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
+        if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
+            return startup_gate::reject(api.key, &mut call);
+        }
+        self.close.on_request(api.key, self.software.get());
+        let response = (api.begin)(context, call);
+        Ok(match self.state.replicas.listening() {
+            None => Dispatched { response, overlaps: api.overlaps },
+            // After a process pause, the request waits until this broker knows whether it still leads its partitions.
+            // Overlapping is disabled so that the connection's later requests cannot overtake it.
+            Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
+        })
+    }
+}
+
+impl ConnectionDispatcher for ClientConnection {
+    fn poll_close(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
+        self.close.poll(cx, &self.state.failover_close, &self.produced)
+    }
+
+    fn may_read_ahead(&self) -> bool {
+        !self.is_near_quota
+    }
+
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
+        self.prepare(frame, caller, true)
+    }
+
+    /// Dispatches a request of a client that has not authenticated yet, without applying quotas. Otherwise such a
+    /// client could use up the quota of any client id, and could fill the broker's table of quota usage. All SASL
+    /// exchanges would also share the quota of `ANONYMOUS`.
+    fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
+        self.prepare(frame, caller, false)
+    }
+}

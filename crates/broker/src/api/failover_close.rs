@@ -1,0 +1,144 @@
+//! Makes librdkafka clients refresh their metadata after another broker has failed silently.
+//!
+//! A host that loses power closes no connection, so librdkafka waits 60 s for its responses. It does refresh its
+//! metadata when any other connection closes, and since version 2.10 it abandons a broker that the metadata omits.
+//!
+//! Only consumers and idempotent producers are disconnected. For other producers, the refresh itself is unsafe:
+//! librdkafka resends the batches of an abandoned broker even with `retries=0`, and versions before 2.10 send newer
+//! batches to the new leader first. librdkafka has separate connections to coordinators, and those stay open.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::join_all;
+use parking_lot::Mutex;
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::ApiKey;
+use raftsman_types::BrokerId;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::cluster::metadata::LISTED_AFTER_LOSS;
+use super::produce_queue::ProduceHistory;
+use crate::cluster::MetadataCache;
+use crate::telemetry::is_librdkafka;
+
+/// How much later than this broker the other brokers may learn of a failure.
+const METADATA_LAG: Duration = Duration::from_secs(1);
+/// Every second broker waits this much longer. If all closed their connections together, a client would have none left
+/// for the refresh, and would report that all brokers are down.
+const STAGGER: Duration = Duration::from_secs(2);
+/// The pause after each connection, which limits the rate of reconnects.
+const CLOSE_INTERVAL: Duration = Duration::from_millis(1);
+
+/// The librdkafka connections of a broker.
+#[derive(Default)]
+pub struct FailoverClose {
+    /// Each connection is sent the time since which Metadata responses omit the failed broker.
+    subscribers: Mutex<Vec<oneshot::Sender<Instant>>>,
+}
+
+impl FailoverClose {
+    /// Watches the metadata for failed brokers. `is_silent` probes a broker with a timeout.
+    pub(crate) async fn run<F: Future<Output = bool>>(
+        self: Arc<Self>,
+        this_broker: BrokerId,
+        metadata: MetadataCache,
+        is_silent: impl Fn(BrokerId, Duration) -> F,
+    ) {
+        let is_lost = |id: BrokerId| id != this_broker && metadata.was_lost_within(id, Duration::MAX);
+        let mut images = metadata.subscribe();
+        let mut handled = BTreeSet::new();
+        while images.changed().await.is_ok() {
+            let lost: BTreeSet<BrokerId> = metadata.load().brokers.keys().copied().filter(|id| is_lost(*id)).collect();
+            let omitted = Instant::now() + LISTED_AFTER_LOSS;
+            let probes = lost
+                .difference(&handled)
+                .map(|&id| is_silent(id, LISTED_AFTER_LOSS).map(move |is_silent| is_silent.then_some(id)));
+            let probes = join_all(probes);
+            let silent: Vec<BrokerId> = probes.await.into_iter().flatten().collect();
+            handled = lost;
+            let Some(delay) = close_delay(&metadata.load(), this_broker).filter(|_| !silent.is_empty()) else {
+                continue;
+            };
+            sleep_until(omitted + delay).await;
+            if let Some(broker) = silent.iter().find(|id| is_lost(**id)) {
+                tracing::info!(%broker, "a broker has failed silently: prompting librdkafka clients to refresh their metadata");
+                self.notify(omitted).await;
+            }
+        }
+    }
+
+    pub(super) async fn notify(&self, omitted: Instant) {
+        let subscribers = std::mem::take(&mut *self.subscribers.lock());
+        for subscriber in subscribers {
+            if subscriber.send(omitted).is_ok() {
+                sleep(CLOSE_INTERVAL).await;
+            }
+        }
+    }
+
+    pub(super) fn subscribe(&self) -> oneshot::Receiver<Instant> {
+        let (sender, receiver) = oneshot::channel();
+        let mut subscribers = self.subscribers.lock();
+        // Remove closed connections in amortized constant time.
+        if subscribers.len() == subscribers.capacity() {
+            subscribers.retain(|subscriber| !subscriber.is_closed());
+            let open = subscribers.len();
+            subscribers.reserve(open);
+        }
+        subscribers.push(sender);
+        receiver
+    }
+}
+
+/// How long this broker waits once Metadata omits the failed broker. Returns `None` if this broker is not active, or if
+/// clients have no other broker to ask.
+fn close_delay(image: &MetadataImage, this_broker: BrokerId) -> Option<Duration> {
+    let active = || image.brokers.keys().filter(|id| image.is_active(**id));
+    let rank = active().position(|id| *id == this_broker).filter(|_| active().count() > 1)?;
+    Some(if rank % 2 == 0 { METADATA_LAG } else { METADATA_LAG + STAGGER })
+}
+
+/// Decides whether one connection is closed after a silent failure.
+#[derive(Default)]
+pub(super) struct CloseSubscription {
+    /// `None` until the connection's first Produce or Fetch request.
+    is_librdkafka: Option<bool>,
+    has_fetched: bool,
+    last_refresh: Option<Instant>,
+    failure: Option<oneshot::Receiver<Instant>>,
+}
+
+impl CloseSubscription {
+    pub(super) fn on_request(&mut self, key: ApiKey, software: Option<&(Arc<str>, Arc<str>)>) {
+        match key {
+            ApiKey::Metadata => self.last_refresh = Some(Instant::now()),
+            ApiKey::Produce | ApiKey::Fetch => {
+                self.has_fetched = key == ApiKey::Fetch;
+                self.is_librdkafka
+                    .get_or_insert_with(|| software.is_some_and(|(name, version)| is_librdkafka(name, version)));
+            }
+            _ => {}
+        }
+    }
+
+    /// Ready when the connection should be closed.
+    pub(super) fn poll(&mut self, cx: &mut Context<'_>, source: &FailoverClose, produced: &ProduceHistory) -> Poll<()> {
+        if self.is_librdkafka != Some(true) {
+            return Poll::Pending;
+        }
+        loop {
+            let omitted = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
+            self.failure = None;
+            let is_stale = omitted.is_ok_and(|omitted| self.last_refresh.is_none_or(|refresh| refresh < omitted));
+            if is_stale && (self.has_fetched || produced.is_idempotent.load(Ordering::Relaxed)) {
+                return Poll::Ready(());
+            }
+        }
+    }
+}

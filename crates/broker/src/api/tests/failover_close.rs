@@ -1,0 +1,93 @@
+//! Which connections are closed after which failures of another broker.
+
+use std::sync::Arc;
+use std::task::{Context, Waker};
+use std::time::Duration;
+
+use futures::future::join_all;
+use raftsman_metadata::BrokerState::{self, ControlledShutdown, Fenced, Unfenced};
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
+use raftsman_protocol::messages::metadata::MetadataRequest;
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{BrokerId, LeaderEpoch, ProducerEpoch, ProducerId};
+use tokio::task::yield_now;
+use tokio::time::{Instant, timeout};
+
+use super::broker;
+use super::sole::{SoleBroker, batch, now_ms};
+use crate::api::FailoverClose;
+use crate::cluster::MetadataCache;
+
+async fn connect(software: &'static str) -> SoleBroker {
+    let sole = SoleBroker::new(&[]);
+    let request = ApiVersionsRequest {
+        client_software_name: software.into(),
+        client_software_version: "2.11.0".into(),
+        ..Default::default()
+    };
+    sole.broker.ask(&request, 3).await.unwrap();
+    sole
+}
+
+async fn is_closed_by_failure(sole: &SoleBroker, omitted: Instant) -> bool {
+    let is_closed = || sole.broker.client.lock().poll_close(&mut Context::from_waker(Waker::noop())).is_ready();
+    assert!(!is_closed());
+    sole.broker.state.failover_close.notify(omitted).await;
+    is_closed()
+}
+
+#[tokio::test]
+async fn only_consumers_and_idempotent_producers_of_librdkafka_are_disconnected() {
+    for (software, expected) in [("librdkafka", true), ("confluent-kafka-go", true), ("apache-kafka-java", false)] {
+        let producer = connect(software).await;
+        assert!(!is_closed_by_failure(&producer, Instant::now()).await, "it may be a connection to a coordinator");
+        producer.produce(batch(Compression::None, &["a"]), 9).await;
+        assert!(!is_closed_by_failure(&producer, Instant::now()).await, "it could write duplicates");
+        let mut idempotent = BatchBuilder::new(Compression::None).producer(ProducerId(7), ProducerEpoch(0), 0);
+        idempotent.append(now_ms(), None, None, &[]);
+        producer.produce(idempotent.build(0, LeaderEpoch::NONE), 9).await;
+        assert_eq!(is_closed_by_failure(&producer, Instant::now()).await, expected, "{software}");
+
+        let consumer = connect(software).await;
+        consumer.fetch(0, 1000, 12).await;
+        let omitted = Instant::now();
+        consumer.broker.ask(&MetadataRequest::default(), 12).await.unwrap();
+        assert!(!is_closed_by_failure(&consumer, omitted).await, "it has current metadata");
+        assert_eq!(is_closed_by_failure(&consumer, Instant::now()).await, expected, "{software}");
+    }
+}
+
+/// Whether broker 1 notifies its connections after broker 2 has gone through `states`.
+async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> bool {
+    let image = |state| {
+        let mut image = MetadataImage::default();
+        for id in 1..=brokers {
+            image.brokers.insert(BrokerId(id), broker(id, if id == 2 { state } else { Unfenced }, &[]));
+        }
+        Arc::new(image)
+    };
+    let (close, metadata) = (Arc::<FailoverClose>::default(), MetadataCache::new(image(Unfenced)));
+    let notified = close.subscribe();
+    tokio::spawn(close.run(BrokerId(1), metadata.clone(), move |_, _| std::future::ready(is_silent)));
+    for state in states {
+        yield_now().await;
+        metadata.publish(image(*state));
+    }
+    timeout(Duration::from_secs(10), notified).await.is_ok()
+}
+
+#[tokio::test]
+async fn only_a_lasting_silent_failure_closes_connections() {
+    let cases: [(&str, i32, &[BrokerState], bool, bool); 5] = [
+        ("power loss", 3, &[Fenced], true, true),
+        ("killed process", 3, &[Fenced], false, false),
+        ("clean shutdown of the host", 3, &[ControlledShutdown, Fenced], true, false),
+        ("short pause", 3, &[Fenced, Unfenced], true, false),
+        ("no other broker is left", 2, &[Fenced], true, false),
+    ];
+    let checks = cases.map(async |(case, brokers, states, is_silent, expected)| {
+        assert_eq!(notifies(brokers, states, is_silent).await, expected, "{case}");
+    });
+    join_all(checks).await;
+}

@@ -1,0 +1,97 @@
+//! The cache of a broker's connections to the controllers.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures::future::{FutureExt, Shared};
+use parking_lot::Mutex;
+use raftsman_net::runtime::{BoxFuture, boxed};
+use raftsman_net::{Security, root_cause};
+use tokio::time::{Instant, timeout_at};
+use tonic::transport::Channel;
+
+use super::search::{AttemptError, Purpose};
+use super::timers::Timers;
+
+/// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
+/// `request.timeout.ms` of clients.
+const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
+/// How long after its start a failed attempt to connect is still reported. It exceeds the timeouts of connecting.
+const ERROR_LIFETIME: Duration = Duration::from_secs(6);
+
+type Connecting = Shared<BoxFuture<'static, Result<Channel, String>>>;
+
+pub(super) struct Channels {
+    security: Security,
+    timers: Timers,
+    entries: Mutex<HashMap<(Purpose, String), Entry>>,
+}
+
+#[derive(Clone)]
+struct Entry {
+    channel: Connecting,
+    started: Instant,
+    expires: Option<Instant>,
+}
+
+impl Entry {
+    fn is_outdated(&self, now: Instant) -> bool {
+        let has_failed = matches!(self.channel.peek(), Some(Err(_)));
+        self.expires.is_some_and(|expires| expires <= now) || (has_failed && self.started + ERROR_LIFETIME <= now)
+    }
+}
+
+impl Channels {
+    pub(super) fn new(security: Security, timers: Timers) -> Channels {
+        Channels { security, timers, entries: Mutex::default() }
+    }
+
+    /// Returns the cached connection, or opens one. A slow attempt continues in the background, so that a silent
+    /// controller or a slow DNS lookup does not keep the broker from reaching the active controller within its session.
+    pub(super) async fn get(&self, purpose: Purpose, address: &str) -> Result<Channel, AttemptError> {
+        let Entry { channel, started, .. } = self.entry(purpose, address);
+        match timeout_at(started + self.timers.connect_wait(), channel).await {
+            Ok(connected) => connected.map_err(AttemptError::Unsent),
+            Err(_) => Err(AttemptError::Connecting(address.to_owned())),
+        }
+    }
+
+    fn entry(&self, purpose: Purpose, address: &str) -> Entry {
+        let now = Instant::now();
+        let mut entries = self.entries.lock();
+        entries.retain(|_, entry| !entry.is_outdated(now));
+        let open = || Entry { channel: self.connect(purpose, address.to_owned()), started: now, expires: None };
+        entries.entry((purpose, address.to_owned())).or_insert_with(open).clone()
+    }
+
+    fn connect(&self, purpose: Purpose, address: String) -> Connecting {
+        let is_forwarding = purpose == Purpose::Forwarding;
+        let silence_limit = if is_forwarding { FORWARDING_SILENCE_LIMIT } else { self.timers.silence_limit() };
+        let connector = raftsman_net::connector(silence_limit, self.security.clone());
+        let connecting = boxed(async move {
+            let endpoint =
+                raftsman_net::endpoint(&address).map_err(|e| format!("{address} is not a valid address: {e}"))?;
+            let connected = endpoint.keep_alive_while_idle(!is_forwarding).connect_with_connector(connector).await;
+            connected.map_err(|error| format!("{address}: {}", root_cause(&error)))
+        });
+        let connecting = connecting.shared();
+        tokio::spawn(boxed(connecting.clone().map(drop)));
+        connecting
+    }
+
+    /// Lets the established connections to `address` expire after a failed or rejected request, because the address may
+    /// have led to another node. They remain in use for a moment: otherwise every retry during an election would need
+    /// a TLS handshake and authentication. Running requests are not affected.
+    pub(super) fn expire(&self, address: &str) {
+        let expires = Instant::now() + self.timers.connect_wait();
+        for ((_, to), entry) in self.entries.lock().iter_mut() {
+            if to == address && entry.channel.peek().is_some() {
+                entry.expires.get_or_insert(expires);
+            }
+        }
+    }
+
+    pub(super) fn remove(&self, purpose: Purpose, address: &str) {
+        self.entries.lock().remove(&(purpose, address.to_owned()));
+    }
+}
