@@ -1,6 +1,6 @@
 """Writes at a steady rate with librdkafka's default settings and idempotence, for measuring failovers.
 
-usage: steady.py BOOTSTRAP TOPIC PARTITIONS RECORDS_PER_SECOND
+usage: steady.py BOOTSTRAP TOPIC PARTITIONS RECORDS_PER_SECOND [SETTING=VALUE ...]
 Writes to all partitions in turn until its input is closed. Prints `ack <partition> <milliseconds>` for every ack, with
 the time at which the record was sent, from the machine's monotonic clock.
 """
@@ -26,7 +26,8 @@ def delivered(error, message):
         print("ack", message.partition(), message.value().decode(), flush=True)
 
 
-producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
+settings = dict(setting.split("=", 1) for setting in sys.argv[5:])
+producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, **settings})
 sequence = 0
 due = time.monotonic()
 while not stop.is_set():

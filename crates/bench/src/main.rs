@@ -22,6 +22,7 @@ mod long_link;
 mod many_partitions;
 mod meter;
 mod metrics;
+mod network_faults;
 mod plans;
 mod processes;
 mod queues;
@@ -106,6 +107,11 @@ enum Alone {
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
     Versus(Box<versus::Options>),
+    /// Longest write pause and controller elections while a network fault or a full disk lasts; needs root
+    NetworkFaults {
+        /// By default all of them
+        faults: Vec<network_faults::Fault>,
+    },
     /// Rebalances of a large consumer group, next to Apache Kafka
     Groups {
         #[arg(default_value_t = 100, value_parser = count().range(2..))]
@@ -224,6 +230,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Requests { other } => requests::run(&other),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
+        Alone::NetworkFaults { faults } => network_faults::run(&faults),
         Alone::Groups { members } => groups::run(members),
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),

@@ -19,7 +19,7 @@ pub struct SteadyProducer {
 
 /// The times are those of [`monotonic_ms`].
 pub struct Ack {
-    partition: i32,
+    pub partition: i32,
     /// When the record was passed to the client.
     pub sent_ms: f64,
     pub acked_ms: f64,
@@ -62,6 +62,11 @@ impl SteadyProducer {
 
     pub fn next_ack(&self, at_most: Duration) -> Result<Ack> {
         Ok(self.acks.recv_timeout(at_most).map_err(|error| format!("no ack within {at_most:?}: {error}"))?)
+    }
+
+    /// The acks that have arrived and were not returned yet.
+    pub fn take_acks(&self) -> impl Iterator<Item = Ack> {
+        self.acks.try_iter()
     }
 
     /// For each partition, the milliseconds from `since` to the first ack of a record that was sent
