@@ -275,7 +275,6 @@ impl RaftThread {
         tasks.spawn(boxed(quorum.clone().stop_at_unsupported_level()));
         tasks.spawn(boxed(survey));
         tasks.spawn(boxed(quorum.clone().watch_leaders()));
-        tasks.spawn(boxed(quorum.clone().watch_store()));
         tasks.spawn(boxed(quorum.clone().run_succession()));
         tasks.spawn(boxed(quorum.clone().measure_distances()));
         tasks.spawn(boxed(quorum.clone().measure_flush_times()));

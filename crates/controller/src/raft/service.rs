@@ -126,9 +126,6 @@ impl raft_server::Raft for RaftService {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = vote_request_from_pb(request.get_ref()).map_err(|e| malformed(&e))?;
         self.quorum.check_candidate(&request).await.map_err(Status::unavailable)?;
-        if self.quorum.is_superseded(request.vote).await {
-            return Err(Status::cancelled("the candidate has started a later election"));
-        }
         let reply = self.quorum.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(vote_reply_to_pb(&reply)))
     }

@@ -60,6 +60,7 @@ impl Quorum {
         let mut events = self.election.receiver.lock().await;
         let mut metrics = self.metrics();
         let mut poll: Fuse<BoxFuture<'_, Vec<Position>>> = Fuse::terminated();
+        let (mut withdrawal, mut heartbeat_at) = (None, started);
         loop {
             let until_due = machine.deadline().map_or(Duration::MAX, |at| at.saturating_sub(started.elapsed()));
             let event = tokio::select! {
@@ -68,6 +69,7 @@ impl Quorum {
                 changed = metrics.changed() => if changed.is_ok() { Event::Tick } else { return },
                 () = sleep(until_due.min(self.heartbeat_interval)) => Event::Tick,
             };
+            self.check_store();
             self.check_contact();
             let view = self.view();
             match machine.step(started.elapsed(), &view, event) {
@@ -77,13 +79,27 @@ impl Quorum {
                 None => {}
             }
             *self.election.fitness.lock() = machine.fitness(&view);
+            if std::mem::replace(&mut withdrawal, machine.withdrawal(&view)) != withdrawal {
+                self.raft.runtime_config().heartbeat(withdrawal.is_none());
+                if let Some(reason) = withdrawal.filter(|_| !view.is_stalled) {
+                    tracing::warn!("this controller is {reason}: pausing its heartbeats, so that another is elected");
+                }
+            }
+            // Keep the usual rate of heartbeats with extended timeouts, which a follower may not have.
+            if view.lease > self.lease && withdrawal.is_none() && heartbeat_at.elapsed() >= self.heartbeat_interval {
+                heartbeat_at = Instant::now();
+                self.raft.trigger().heartbeat().now_or_never();
+            }
         }
     }
 
     fn view(&self) -> View {
         let (may_campaign, metrics) = (self.may_campaign(), self.metrics());
         let metrics = metrics.borrow();
+        let next = metrics.local_committed.map_or(0, |log_id| log_id.index + 1);
+        let leads = metrics.state.is_leader() && self.lost_leader.borrow().is_none();
         View {
+            uncommitted: Some(next).filter(|_| leads && Some(next) <= metrics.last_log_index),
             id: metrics.id,
             leader: current_leader(&metrics),
             membership: metrics.membership_config.clone(),
@@ -181,6 +197,9 @@ impl Quorum {
         let (mut was_connected, mut backoff) = (false, REOPEN_BACKOFF.0);
         loop {
             let opened = timeout(self.with_distance(OPEN_TIMEOUT), network.stand()).await;
+            if opened.is_err() {
+                self.address_book.mark_missed(node, &self.address_book.address_of(node));
+            }
             // Another member responds at the address if the leader's node has restarted with an empty disk.
             let is_replaced = matches!(&opened, Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition);
             if let Ok(Ok(mut stream)) = opened {
@@ -217,19 +236,17 @@ impl Quorum {
         let membership = stored.membership();
         let asked = membership.voter_ids().filter(|id| Some(*id) != dead && *id != own).map(|id| async move {
             let network = Network::new(&self.transport, id, membership.get_node(&id)?);
+            let asked = Instant::now();
             let reply = timeout(self.with_distance(limit), network.log_position(dead)).await.ok()??;
             let last_log_id = reply.last_log_id.as_ref().map(log_id_from_pb);
-            Some(Position {
-                id,
-                last_log_id,
-                flush_time: Duration::from_millis(reply.flush_ms),
-                fitness: reply.fitness(),
-            })
+            let flush_time = Duration::from_millis(reply.flush_ms);
+            Some(Position { id, last_log_id, flush_time, round_trip: asked.elapsed(), fitness: reply.fitness() })
         });
         let mut positions: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let (last_log_id, flush_time) = (self.last_log_id(), self.log.expected_flush_time());
-        positions.push(Position { id: own, last_log_id, flush_time, fitness: self.fitness() });
-        self.adapt_to_flush_times(membership, &positions);
+        let fitness = self.fitness();
+        positions.push(Position { id: own, last_log_id, flush_time, round_trip: Duration::ZERO, fitness });
+        self.delays.lock().note_flush_times(membership, &positions);
         positions
     }
 }

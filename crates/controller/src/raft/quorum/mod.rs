@@ -1,24 +1,22 @@
 //! This controller's running Raft node: it takes proposals and reports the state of the quorum.
 //!
-//! `succession` replaces a dead or unfit leader quickly, and `election` drives it. `distance` adapts the timeouts to
-//! controllers that are far apart, and `slow_voters` adapts them to slow disks. `description` queries the state of other
-//! controllers. `verification` detects a metadata directory that is outdated or a copy, using the rules in `history` and
-//! `participation`.
+//! `succession` replaces a dead or unfit leader quickly, and `election` drives it. `timeouts` adapts to distant voters
+//! and slow disks. `description` queries the state of other controllers. `verification` detects a metadata directory
+//! that is outdated or a copy, using the rules in `history` and `participation`.
 
 pub(super) mod catch_up;
 pub(super) mod description;
-mod distance;
 mod election;
 pub(super) mod history;
 pub(super) mod measures;
 pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
-mod slow_voters;
 mod state;
 mod succession;
 #[cfg(test)]
 mod succession_tests;
+mod timeouts;
 mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,8 +36,8 @@ use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
 use self::election::Election;
-use self::slow_voters::SlowVoters;
 pub(crate) use self::state::QuorumState;
+use self::timeouts::Delays;
 use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::Transport;
@@ -63,8 +61,6 @@ const PROPOSAL_RETRY: Duration = Duration::from_millis(2);
 /// Otherwise check-quorum would turn every pause of one lease into an election.
 const LEADER_PACE: u32 = 2;
 
-/// The minimum interval between checks for a stalled flush of the metadata store.
-const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long shutdown waits for Raft to stop. A timeout is needed because Raft may be blocked on a hung disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -96,9 +92,7 @@ pub(crate) struct Quorum {
     /// Configured controllers that belong to another cluster, with their addresses.
     pub(super) in_other_clusters: Mutex<BTreeMap<BrokerId, String>>,
     election: Election,
-    /// The longest round trip to another controller.
-    farthest: watch::Sender<Duration>,
-    slow_voters: SlowVoters,
+    delays: Mutex<Delays>,
     /// The newest leader that this controller knows of, and since when.
     newest_leader: watch::Sender<Option<(Vote, PacedInstant)>>,
     /// That leader, while it is silent or has no majority.
@@ -206,8 +200,7 @@ impl Quorum {
             changing_voters: tokio::sync::Mutex::default(),
             in_other_clusters: Mutex::default(),
             election: Election::new(),
-            farthest: watch::Sender::new(Duration::ZERO),
-            slow_voters: SlowVoters::default(),
+            delays: Mutex::default(),
             lost_leader: watch::Sender::new(None),
             newest_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
@@ -298,26 +291,18 @@ impl Quorum {
         }
     }
 
-    /// Detects a stalled metadata store: a flush that lasts longer than two leases. Until that flush completes, this
-    /// controller reports no leader and sends no heartbeats, so that the other voters elect one of themselves.
-    pub async fn watch_store(self: Arc<Quorum>) {
-        loop {
-            let waited = self.log.flush_duration();
-            let stalled = waited > 2 * self.lease + self.majority_flush_time();
-            let changed = self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled);
-            if changed {
-                self.raft.runtime_config().heartbeat(!stalled);
-            }
-            match (changed, stalled) {
-                (false, _) => {}
-                (true, true) => tracing::warn!(
+    /// Detects a stalled metadata store: a flush that lasts longer than two leases.
+    fn check_store(&self) {
+        let waited = self.log.flush_duration();
+        let stalled = waited > 2 * self.lease + self.delays.lock().flush_time;
+        if self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled) {
+            match stalled {
+                true => tracing::warn!(
                     "the metadata store's disk has not responded for {waited:?}: this controller withdraws from the \
                      quorum until it does"
                 ),
-                (true, false) => tracing::info!("the metadata store's disk responds again"),
+                false => tracing::info!("the metadata store's disk responds again"),
             }
-            // Sleep until the earliest time at which a flush could be stalled.
-            tokio::time::sleep((2 * self.lease).saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
         }
     }
 

@@ -3,6 +3,7 @@
 //! - *Failover*: once a majority has found the leader dead, each survivor acts as if the leader had transferred its
 //!   leadership to the survivor with the best log. That ends the leader's lease early, so nothing may rely on the lease.
 //! - *Handover*: a leader that cannot serve well transfers its leadership to a fitter voter.
+//! - *Withdrawal*: where a transfer cannot work, the leader pauses its heartbeats, so that the others elect.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -32,6 +33,8 @@ const UNREACHABLE_FOR: Duration = Duration::from_secs(30);
 /// A controller is short of CPU after this many pauses of a lease or more within `RECENT_LEASES`.
 const PAUSES_FOR_HANDOVER: usize = 3;
 const RECENT_LEASES: u32 = 25;
+/// How long a leader waits for a commit before it withdraws, and how long a withdrawal lasts.
+const WITHDRAWAL_LEASES: u32 = 5;
 
 /// This controller's state at the time of a step.
 #[derive(Debug, Clone)]
@@ -40,16 +43,19 @@ pub(super) struct View {
     pub leader: Option<Vote>,
     pub membership: Arc<StoredMembership>,
     pub lease: Duration,
+    /// The index of the first uncommitted entry, if this controller is a leader that a majority responds to.
+    pub uncommitted: Option<u64>,
     pub may_campaign: bool,
     pub is_demoted: bool,
     pub is_stalled: bool,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Position {
     pub id: RaftId,
     pub last_log_id: Option<LogId>,
     pub flush_time: Duration,
+    pub round_trip: Duration,
     pub fitness: Fitness,
 }
 
@@ -107,7 +113,11 @@ pub(super) struct Succession {
     is_polling: bool,
     next_poll: Duration,
     transferred_at: Option<Duration>,
+    last_successor: Option<RaftId>,
     unreachable_at: Option<Duration>,
+    /// `View::uncommitted`, and since when it has had that value.
+    uncommitted: (Option<u64>, Duration),
+    withdrawal: Option<(Duration, &'static str)>,
 }
 
 impl Succession {
@@ -134,6 +144,11 @@ impl Succession {
         Some(self.next_poll).filter(|at| *at > self.last_step)
     }
 
+    /// Returns why this controller must send no heartbeats.
+    pub fn withdrawal(&self, view: &View) -> Option<&'static str> {
+        self.withdrawal.map(|(_, reason)| reason).or(view.is_stalled.then_some("waiting for its disk"))
+    }
+
     pub fn fitness(&self, view: &View) -> Fitness {
         if view.is_stalled || !view.may_campaign {
             Fitness::Unable
@@ -157,6 +172,15 @@ impl Succession {
         if view.leader.is_some() && view.leader != self.leader {
             (self.leader, self.is_polling, self.next_poll) = (view.leader, false, now);
             self.reports.clear();
+            self.withdrawal = None;
+        }
+        let limit = WITHDRAWAL_LEASES * view.lease;
+        if self.withdrawal.take_if(|(at, _)| now >= *at + limit).is_some() || self.uncommitted.0 != view.uncommitted {
+            self.uncommitted = (view.uncommitted, now);
+        }
+        // Heartbeats can succeed while entries do not, because of a wrong MTU or a voter's stalled disk.
+        if view.uncommitted.is_some() && now >= self.uncommitted.1 + limit {
+            self.withdrawal.get_or_insert((now, "unable to commit although a majority responds"));
         }
         if !self.reports.contains_key(&view.id) {
             self.failover = None;
@@ -238,14 +262,21 @@ impl Succession {
         let (reason, required) = self.handover_reason(now, view)?;
         let can_vote = |id| positions.iter().any(|it| it.id == id && it.fitness > Fitness::Unable);
         if !is_majority(view.membership.membership(), can_vote) {
+            let can_elect =
+                |id| id != view.id && positions.iter().any(|it| it.id == id && it.fitness != Fitness::Unable);
+            if is_majority(view.membership.membership(), can_elect) {
+                (self.withdrawal, self.transferred_at) = (Some((now, reason)), Some(now));
+            }
             return None;
         }
         let index = |it: &Position| it.last_log_id.map_or(0, |log_id| log_id.index);
         let oldest = positions.iter().map(index).max()?.saturating_sub(MAX_SUCCESSOR_LAG);
         let candidates =
             positions.iter().filter(|it| it.id != view.id && it.fitness >= required && index(it) >= oldest);
-        let successor = candidates.max_by_key(|it| (it.fitness, it.last_log_id, Reverse(it.flush_time)))?.id;
-        self.transferred_at = Some(now);
+        let rank =
+            |it: &&Position| (it.fitness, Some(it.id) != self.last_successor, it.last_log_id, Reverse(it.flush_time));
+        let successor = candidates.max_by_key(rank)?.id;
+        (self.transferred_at, self.last_successor) = (Some(now), Some(successor));
         Some(Effect::Transfer { successor, reason })
     }
 }

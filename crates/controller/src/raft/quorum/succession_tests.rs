@@ -17,7 +17,7 @@ fn member(id: u64, voters: u64) -> View {
     let nodes: BTreeMap<_, _> = (1..=voters).map(|id| (id, QuorumNode::default())).collect();
     let (membership, lease) = (Arc::new(StoredMembership::new(None, nodes.into())), Duration::from_millis(400));
     let leader = Some(Vote::new_committed(1, 1));
-    View { id, leader, membership, lease, may_campaign: true, is_demoted: false, is_stalled: false }
+    View { id, leader, membership, lease, uncommitted: None, may_campaign: true, is_demoted: false, is_stalled: false }
 }
 
 fn position(word: &&str) -> Position {
@@ -27,6 +27,7 @@ fn position(word: &&str) -> Position {
         id: number(parts[0]),
         last_log_id: Some(log_id_at(1, 1, number(parts[1]))),
         flush_time: Duration::from_millis(parts.get(3).copied().map_or(0, number)),
+        round_trip: Duration::ZERO,
         fitness: Fitness::from_str_name(&fitness).unwrap(),
     }
 }
@@ -38,6 +39,7 @@ fn event(view: &mut View, words: &[&str]) -> Event {
         ["unreachable"] => return Event::Unreachable,
         ["election"] => view.leader = None,
         ["leader", id] => view.leader = Some(Vote::new_committed(2, number(id))),
+        ["uncommitted", index] => view.uncommitted = Some(number(index)),
         ["demoted"] => view.is_demoted = true,
         ["stalled"] => view.is_stalled = true,
         ["tick" | "resumed"] => {}
@@ -56,6 +58,7 @@ fn the_transcripts_hold() {
             ["member", id, "of", all] => {
                 (machine, view, before) = (Succession::default(), member(number(id), number(all)), 0)
             }
+            ["withdrawal"] => assert_eq!(machine.withdrawal(&view).unwrap_or("none"), expected, "line {row}"),
             ["fitness"] => assert_eq!(format!("{:?}", machine.fitness(&view)), expected, "line {row}"),
             [ms, ref words @ ..] => {
                 for tick in (before..number(ms)).step_by(10).skip(1).filter(|_| words != ["resumed"]) {

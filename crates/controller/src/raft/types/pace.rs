@@ -3,7 +3,7 @@
 //! openraft's timeouts are fixed at startup, and a leader accepts proposals only while a majority has acknowledged a
 //! request that is younger than its lease. Controllers whose round-trip time exceeds the lease could therefore never
 //! commit anything. To avoid that, openraft's clock is slowed down by a factor, called the pace. At pace 3, 100 ms on
-//! openraft's clock take 300 ms. `quorum::distance` sets the pace.
+//! openraft's clock take 300 ms. `quorum::timeouts` computes the pace.
 //!
 //! The pace is thread-local, which works because Raft runs on a thread of its own.
 

@@ -57,11 +57,12 @@ impl AsyncRuntime for PacedRuntime {
         Self::sleep_until(PacedInstant::now() + duration)
     }
 
-    /// Never completes early, even if the clock slows down meanwhile.
+    /// Reads the clock repeatedly, because its pace can change meanwhile.
     fn sleep_until(deadline: PacedInstant) -> Sleep {
         Box::pin(async move {
             while PacedInstant::now() < deadline {
-                tokio::time::sleep(real(deadline - PacedInstant::now()).max(MIN_SLEEP)).await;
+                let remaining = deadline - PacedInstant::now();
+                tokio::time::sleep(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
             }
         })
     }
