@@ -212,7 +212,7 @@ async fn a_node_at_the_address_of_another_broker_gets_no_request() {
 }
 
 #[tokio::test]
-async fn a_broker_is_silent_only_if_it_neither_responds_nor_refuses() {
+async fn a_frozen_broker_is_silent_but_a_killed_one_is_not() {
     let (_running, peers) = OtherBroker::start().await;
     assert!(!peers.is_silent(OTHER, LIMIT).await);
     let frozen = TcpListener::bind("127.0.0.1:0").await.unwrap();
