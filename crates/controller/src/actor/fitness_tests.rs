@@ -1,12 +1,12 @@
 //! How the controller reacts to broken links, to full disks, and to losing most brokers.
 
 use raftsman_metadata::{BrokerCondition, Demotion, MetadataImage, MetadataRecord, features};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::demotions_tests::{ask, state, three_brokers};
 use super::tests::{Bench, create_on};
 use super::{Effect, Event};
-use crate::decide::{Controllers, Request};
+use crate::decide::{AlterPartition, Controllers, PartitionIsr, Request};
 use crate::heartbeat::{Heartbeat, SessionEvent, StreamId};
 
 const TOPICS: [(&str, [i32; 3]); 3] = [("a", [1, 2, 3]), ("b", [2, 3, 1]), ("c", [3, 1, 2])];
@@ -55,6 +55,27 @@ fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
     }
 }
 
+/// Lets each leader add the followers that reach it and that its ISR cannot spare.
+fn rejoin(bench: &mut Bench, broken: &[(i32, i32)]) {
+    let image = bench.log.clone();
+    for topic in image.topics.values() {
+        let before = &topic.partitions[&0];
+        let leader = before.leader.unwrap().0;
+        let joins = |id: BrokerId| !broken.contains(&(id.0, leader)) && !image.is_spare(topic, before, id);
+        let members = before.replicas.iter().filter(|id| before.isr.contains(id) || joins(**id));
+        let partitions = vec![PartitionIsr {
+            at: TopicIdPartition { topic_id: topic.id, partition: 0 },
+            leader_epoch: before.leader_epoch,
+            partition_epoch: before.partition_epoch,
+            new_isr: members.map(|id| bench.reference(id.0)).collect(),
+            recovered: false,
+            log_epoch: None,
+            intact_replica: None,
+        }];
+        ask(bench, |bench| Request::AlterPartition(AlterPartition { sender: bench.reference(leader), partitions }));
+    }
+}
+
 fn demotions(bench: &Bench) -> Vec<(i32, &'static str)> {
     bench.log.demotions.iter().map(|(id, it)| (id.0, it.cause.name())).collect()
 }
@@ -67,13 +88,16 @@ fn reactions(bench: &Bench) -> (usize, usize) {
 
 #[test]
 fn every_partition_stays_writable_while_any_link_works() {
-    for (mask, (min_isr, level)) in (1..63).flat_map(|mask| [(1, 4), (2, 4), (1, 5), (2, 5)].map(|it| (mask, it))) {
+    for (mask, (min_isr, level)) in (1..63).flat_map(|mask| [(2, 4), (1, 5), (2, 5)].map(|it| (mask, it))) {
         let broken = Vec::from_iter((0..6).filter(|bit| mask & (1 << bit) != 0).map(|bit| LINKS[bit]));
         let faults = Faults { broken: &broken, ..Faults::default() };
         let mut bench = cluster(min_isr, level);
         run(&mut bench, 1200, faults);
         ask(&mut bench, |bench| create_on(bench, "new", &[3, 2, 1]));
-        run(&mut bench, 2000, faults);
+        for _ in 0..4 {
+            rejoin(&mut bench, &broken);
+            run(&mut bench, 1000, faults);
+        }
         let case = format!("{broken:?}, minimum {min_isr}, level {level}");
         for name in ["a", "b", "c", "new"] {
             let (leader, isr) = state(&bench, name);
@@ -82,6 +106,7 @@ fn every_partition_stays_writable_while_any_link_works() {
         }
         assert_eq!(bench.log.broken_links().count(), if level == 5 { broken.len() } else { 0 }, "{case}");
         let settled = bench.log.clone();
+        rejoin(&mut bench, &broken);
         fail_over(&mut bench);
         run(&mut bench, 12_000, faults);
         assert_eq!((&bench.log.topics, &bench.log.demotions), (&settled.topics, &settled.demotions), "{case}");

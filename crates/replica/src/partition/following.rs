@@ -1,5 +1,6 @@
 use std::cell::Cell;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use raftsman_records::split_batches;
@@ -24,16 +25,17 @@ thread_local! {
 
 impl Partition {
     /// Makes this replica follow `leader` over `stream`. If it already does so in `epoch`, only applies `durability`.
+    /// Returns false if the caller has to retry because disk space or file descriptors ran out.
     pub fn follow(
         self: &Arc<Self>,
         leader: BrokerId,
         epoch: LeaderEpoch,
         durability: Durability,
         stream: &Arc<FetchStream>,
-    ) {
+    ) -> bool {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || epoch < state.leader_epoch {
-            return;
+            return true;
         }
         if let Role::Follower(follower) = &mut state.role
             && follower.machine.leader_epoch() == epoch
@@ -41,23 +43,25 @@ impl Partition {
         {
             follower.machine.set_durability(durability);
             self.prepare_acks(&mut state, durability);
-            return;
+            return true;
         }
         state.leader_epoch = epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.is_withdrawn {
-            return;
+            return true;
         }
         if state.latest_epoch() > epoch {
             // The log's latest leader epoch is newer than the one in the metadata. If no record was written in that
             // epoch, truncating at the log end drops the epoch from the epoch cache and removes no records.
             let end = state.log.log_end_offset();
             if let Err(error) = state.log.truncate_to(end) {
-                return self.directory().log_failed(&self.core, &error);
+                self.directory().log_failed(&self.core, &error);
+                return !error.is_transient();
             }
         }
         if state.latest_epoch() > epoch {
-            return self.request_higher_epoch(&mut state);
+            self.request_higher_epoch(&mut state);
+            return true;
         }
         self.prepare_acks(&mut state, durability);
         let epochs = (state.latest_epoch(), state.last_record_epoch());
@@ -70,6 +74,7 @@ impl Partition {
         }
         drop(state);
         self.queue_flush();
+        true
     }
 
     /// Passes a connect, disconnect or tick event to the follower's state machine. Returns whether the follower waits
@@ -232,6 +237,11 @@ impl Partition {
             }
         }
         EFFECTS.set(effects);
+        // The connection retries sooner, but only knows of the waits that its own events have caused.
+        let waits = matches!(&state.role, Role::Follower(follower) if follower.machine.waits());
+        if waits && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
+            self.core.housekeeping.leader(Arc::clone(self));
+        }
     }
 
     /// Whether truncating to `to` would remove all committed records, although the leader has not deleted

@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use raftsman_log::Log;
 use raftsman_replication::{
-    FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
-    SubscribeRequest, SubscriptionKey,
+    FollowerEvent, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
+    LeadershipView, SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
@@ -174,7 +174,7 @@ impl Partition {
 
     /// Runs the replica's timers. A move between log directories temporarily freezes the flushed offset that the
     /// replica reports. This ends a freeze that has lasted too long. It also repeats a pending request for a higher
-    /// leader epoch, ticks the leader's state machine, and schedules a flush if one is due.
+    /// leader epoch, ticks the replica's state machine, and schedules a flush if one is due.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
@@ -184,6 +184,8 @@ impl Partition {
         }
         if matches!(state.role, Role::Leader(_)) {
             self.step_leader(&mut state, LeaderEvent::Tick);
+        } else if matches!(state.role, Role::Follower(_)) {
+            self.step_follower(&mut state, FollowerEvent::Tick, None);
         }
         if state.log.flushed_offset() < state.log.log_end_offset() {
             let now = self.core.wall_time();

@@ -211,7 +211,9 @@ impl ReplicaManager {
                 if let Some(address) = address_of(image, leader) {
                     stream.set_address(address);
                 }
-                partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream);
+                if !partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream) {
+                    self.inner.pending_replicas.lock().insert(at);
+                }
             }
             None => {
                 partition.become_idle(state.leader_epoch);

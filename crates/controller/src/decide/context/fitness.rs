@@ -47,7 +47,8 @@ impl Fitness {
         partition: &PartitionImage,
         leader: BrokerId,
     ) -> Obstacles {
-        let is_needed = |id: BrokerId| image.is_active(id) && !image.is_spare(topic, partition, id);
+        let elected = || PartitionImage { leader: Some(leader), ..partition.clone() };
+        let is_needed = |id: BrokerId| image.is_active(id) && !image.is_spare(topic, &elected(), id);
         let followers = |matches: &dyn Fn(BrokerId) -> bool| {
             partition.replicas.iter().filter(|id| matches(**id) && is_needed(**id)).count()
         };
