@@ -145,9 +145,18 @@ impl Nemesis<'_> {
         let leaders = described.ok().and_then(|metadata| {
             Some(metadata.topics.get(TOPIC)?.partitions.iter().map(|p| p.leader).collect::<Vec<_>>())
         });
-        let controller = self.cluster.tools().active_controller().ok();
+        let controller = self.active_controller();
         let coordinators: Vec<Option<i32>> = self.coordinated.iter().map(|what| self.coordinator(*what)).collect();
         format!("leaders {leaders:?}, controller {controller:?}, coordinators {coordinators:?}")
+    }
+
+    fn active_controller(&self) -> Option<i32> {
+        let tools = self.cluster.tools();
+        if self.cluster.controllers.is_empty() {
+            return tools.active_controller().ok();
+        }
+        // Metadata names some broker in place of a dedicated controller.
+        tools.ask(async |client| client.describe_quorum().await).ok().map(|quorum| quorum.leader_id)
     }
 
     fn coordinator(&self, what: Coordinated) -> Option<i32> {
@@ -170,8 +179,7 @@ impl Nemesis<'_> {
                 self.other_replica(leader)
             }
             Target::Controller => {
-                let tools = self.cluster.tools();
-                try_wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok())
+                try_wait_until_some("an active controller", WAIT_TIMEOUT, || self.active_controller())
             }
             Target::Standby => {
                 let active = self.one(Target::Controller)?;

@@ -41,18 +41,24 @@ impl Nemesis<'_> {
                 sleep(Duration::from_secs(3));
             }
         }
+        let count_elections = || {
+            let controllers = self.cluster.controller_elections() - elections_before;
+            let leaders =
+                self.leader_epochs()?.iter().map(|(index, epoch)| epoch - epochs_before[index]).fold(0, i32::max);
+            let story = format!("{what}: {controllers} controller elections, up to {leaders} leader elections");
+            let max_controllers = if target == Target::Standby { 0 } else { MAX_CONTROLLER_ELECTIONS };
+            if controllers > max_controllers || leaders > MAX_LEADER_ELECTIONS {
+                return Err(format!("too many elections after {story}"));
+            }
+            Ok(story)
+        };
+        count_elections()?;
         let tools = self.cluster.tools();
         try_wait_until(&format!("a healthy cluster after {what}"), HEALING_TIMEOUT, || {
             tools.run("health", &[]).is_ok()
         })?;
-        let controllers = self.cluster.controller_elections() - elections_before;
-        let leaders = self.leader_epochs()?.iter().map(|(index, epoch)| epoch - epochs_before[index]).fold(0, i32::max);
-        let story = format!("{what}: {controllers} controller elections, up to {leaders} leader elections");
-        let max_controllers = if target == Target::Standby { 0 } else { MAX_CONTROLLER_ELECTIONS };
-        if controllers > max_controllers || leaders > MAX_LEADER_ELECTIONS {
-            return Err(format!("too many elections after {story}"));
-        }
-        Ok(story)
+        // A node that returns can cause elections, too.
+        count_elections()
     }
 
     fn drop_packets(&self, network: &NodeNetwork, cut: Cut, node: i32, peer: i32) {

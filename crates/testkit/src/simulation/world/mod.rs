@@ -39,8 +39,8 @@ use super::environment::time::SimTime;
 use super::environment::trace::Trace;
 use super::history::RunHistory;
 use super::invariants::{BUCKET_RULES, Checked, OFFSETS_TOPIC, ONE_LEADER, Observer, Violation};
-use super::scenario::Scenario;
 use super::scenario::topics::{Cleanup, Tiering, TopicPlan};
+use super::scenario::{Fault, Scenario};
 
 /// How long the cluster may take to settle after the last fault.
 const MAX_SETTLE: Duration = Duration::from_secs(60);
@@ -261,7 +261,8 @@ impl World {
             partition: env.between(0, self.scenario.partitions as u64) as i32,
             acks,
             idempotent: acks == Acks::All && !env.one_in(4),
-            backs_off: false,
+            // Immediate retries throughout a long fault would take most of the run's time.
+            backs_off: self.scenario.faults.iter().any(|fault| Fault::IMPAIRMENTS.contains(fault)),
             max_in_flight: env.between(1, 6) as usize,
             request_timeout: env.millis(400, 3000),
             delivery_timeout: if env.one_in(3) { env.millis(500, 3000) } else { Duration::from_secs(30) },
