@@ -175,8 +175,7 @@ fn a_paused_follower_does_not_depose_the_active_controller() {
     let activations = |cluster: &ProcessCluster| {
         cluster.nodes.iter().flat_map(|node| node.lines_with(&["this controller is now active"])).count()
     };
-    // A loaded machine can cause an election too, so one undisturbed series of pauses is enough. Each needs a new
-    // cluster, because openraft extends the timeout of a follower that has lost an election.
+    // A loaded machine can cause an election too, so one undisturbed series of pauses is enough.
     let is_undisturbed = (0..3).any(|_| {
         let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
         let tools = cluster.tools();
