@@ -11,9 +11,11 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::block_on;
 use raftsman_tools::output::say;
 use raftsman_types::ErrorCode;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long the node must stay ready. With default settings, brokers notice a silently cut link within this time.
+const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -61,7 +63,14 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
 /// Keeps the latest reason for waiting in `pending`.
 async fn start(client: &Client, node: i32, pending: &mut Option<String>) -> Result<(), Failure> {
     let mut response = send(client, node, MaintenanceAction::Start).await?;
-    while let Some(reason) = response.pending.map(String::from) {
+    let mut ready_since = None;
+    loop {
+        ready_since = response.pending.is_none().then(|| ready_since.unwrap_or_else(Instant::now));
+        if ready_since.is_some_and(|since: Instant| since.elapsed() >= CONFIRMATION_TIME) {
+            break;
+        }
+        let confirming = || format!("the other nodes must stay healthy for {} s", CONFIRMATION_TIME.as_secs());
+        let reason = response.pending.map_or_else(confirming, String::from);
         if pending.as_ref() != Some(&reason) {
             say!("Waiting for node {node}: {reason}.");
         }

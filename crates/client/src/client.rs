@@ -163,7 +163,7 @@ impl Client {
         if id >= 0 {
             let cluster_id = self.metadata().cluster_id.clone();
             let expected = ExpectedNode { cluster_id: cluster_id.as_deref(), node_id: BrokerId(id) };
-            connection.verify(expected, self.options().connect_timeout).await?;
+            connection.verify(expected, self.options()).await?;
         }
         Ok(connection)
     }

@@ -76,11 +76,14 @@ impl Connection {
         Ok(ServedVersions::new(&response))
     }
 
-    /// Fails if the server says that it is not the expected node.
-    pub(crate) async fn verify(&self, expected: ExpectedNode<'_>, timeout: Duration) -> Result<(), ClientError> {
-        let Some(request) = expected.request(&self.versions) else { return Ok(()) };
+    /// Checks the server's identity, unless `options` turn that off.
+    ///
+    /// # Errors
+    /// The server says that it is not the expected node, or does not respond.
+    pub async fn verify(&self, expected: ExpectedNode<'_>, options: &ClientOptions) -> Result<(), ClientError> {
+        let Some(request) = expected.request(&self.versions).filter(|_| options.checks_node) else { return Ok(()) };
         self.throttle.wait().await;
-        let response = self.exchange.ask(&request, ExpectedNode::VERSION, timeout).await;
+        let response = self.exchange.ask(&request, ExpectedNode::VERSION, options.connect_timeout).await;
         let response = response.map_err(|error| self.error(error))?;
         self.throttle.note(response.throttle_time_ms);
         expected

@@ -27,7 +27,7 @@ pub enum ClientError {
         cause: String,
     },
     /// A broker's advertised address leads to another node.
-    #[error("connection to {address}: {cause}")]
+    #[error("connection to {address}: {cause} (metadata.cluster.check.enable=false turns this check off)")]
     WrongNode { address: String, cause: String },
     /// A call gave up after all its tries.
     #[error("timed out after {ms} ms: {what}")]

@@ -26,8 +26,32 @@ pub struct ClientOptions {
     pub metadata_max_age: Duration,
     /// Whether asking for an unknown topic's metadata may create it (`allow.auto.create.topics`).
     pub allow_auto_topic_creation: bool,
+    /// Whether a new connection checks which node it has reached. See [`ClientOptions::node_check_from`].
+    pub checks_node: bool,
     /// Receives the reason when a call has been waiting for several seconds. It may be called often.
     pub on_long_wait: Option<fn(&str)>,
+}
+
+impl ClientOptions {
+    /// The properties that decide `checks_node`, each with its default and the value that turns the check off.
+    pub const NODE_CHECK_PROPERTIES: [(&str, &str, &str); 2] =
+        [("metadata.cluster.check.enable", "true", "false"), ("metadata.recovery.strategy", "rebootstrap", "none")];
+
+    /// Reads `checks_node` from client properties.
+    ///
+    /// # Errors
+    /// A property has an invalid value.
+    pub fn node_check_from<'a>(property: impl Fn(&'static str) -> Option<&'a str>) -> Result<bool, String> {
+        let mut is_on = true;
+        for (key, on, off) in Self::NODE_CHECK_PROPERTIES {
+            match property(key).map_or(on, str::trim) {
+                value if value.eq_ignore_ascii_case(on) => {}
+                value if value.eq_ignore_ascii_case(off) => is_on = false,
+                _ => return Err(format!("{key} must be {on} or {off}")),
+            }
+        }
+        Ok(is_on)
+    }
 }
 
 impl Default for ClientOptions {
@@ -43,6 +67,7 @@ impl Default for ClientOptions {
             max_retry_backoff: Duration::from_millis(200),
             metadata_max_age: Duration::from_secs(300),
             allow_auto_topic_creation: false,
+            checks_node: true,
             on_long_wait: None,
         }
     }

@@ -160,6 +160,9 @@ async fn a_connection_to_the_wrong_node_is_not_kept() {
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
     let error = client.connection(1, Lane::Ordinary).await.unwrap_err();
     assert!(error.is_retriable() && error.to_string().contains("another node"), "{error}");
+    let options = ClientOptions { checks_node: false, ..ClientOptions::default() };
+    let unchecked = Client::connect(&broker.address().to_string(), options).await.unwrap();
+    unchecked.connection(1, Lane::Ordinary).await.unwrap();
     broker.set_another_node(false);
     client.connection(1, Lane::Ordinary).await.unwrap();
 }

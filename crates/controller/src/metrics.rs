@@ -34,6 +34,7 @@ pub struct ClusterMeasures {
     pub fenced_brokers: usize,
     /// Each registered broker, with the reason for its demotion, or `None` if it is not demoted.
     pub demotions: Vec<(BrokerId, Option<DemotionCause>)>,
+    pub maintenance: Vec<BrokerId>,
     pub broken_links: usize,
     pub topics: usize,
     pub partitions: usize,
@@ -80,6 +81,7 @@ impl ClusterMeasures {
             active_brokers: image.brokers.len() - fenced,
             fenced_brokers: fenced,
             demotions: image.brokers.keys().map(|id| (*id, image.demotions.get(id).map(|it| it.cause))).collect(),
+            maintenance: image.maintenance.iter().copied().collect(),
             broken_links: image.broken_links().count(),
             topics: image.topics.len(),
             ..ClusterMeasures::default()

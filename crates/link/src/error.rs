@@ -55,6 +55,8 @@ pub enum SettingsError {
     #[error("{key} must be a positive number of milliseconds")]
     InvalidTimeout { key: &'static str },
     #[error("{0}")]
+    InvalidNodeCheck(String),
+    #[error("{0}")]
     Security(String),
 }
 

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_client::{ClientError, ClientOptions, Connection, OffsetAt};
+use raftsman_net::ExpectedNode;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::BatchHeader;
 use raftsman_replica::{AppendError, FetchRead, HeldWakes, Isolation, MirrorChange, MirrorLog};
-use raftsman_types::{Offset, TopicIdPartition, Uuid};
+use raftsman_types::{BrokerId, ErrorCode, Offset, TopicIdPartition, Uuid};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::error::{CopyError, SourceError};
@@ -32,6 +33,9 @@ const SHORT_WAIT: Duration = Duration::from_millis(100);
 /// The source reads every partition of a request, so small responses are spaced by this much per partition.
 const LINGER_PER_PARTITION: Duration = Duration::from_micros(100);
 const MIN_LINGER: Duration = Duration::from_millis(10);
+
+/// How long a connection is kept while its server leads none of the requested partitions.
+const MISDIRECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SourceBroker {
@@ -58,18 +62,58 @@ enum Response {
     Error(CopyError),
 }
 
+impl Response {
+    fn error_code(&self) -> Option<ErrorCode> {
+        match self {
+            Response::Fetched(_, data) if data.error_code != 0 => Some(ErrorCode::from_code(data.error_code)),
+            Response::Error(CopyError::Source(SourceError::Rejected { code })) => Some(*code),
+            _ => None,
+        }
+    }
+}
+
+/// Detects a connection to the wrong broker if the source does not confirm its identity. A connection that serves any
+/// partition is kept, because reconnecting interrupts all of them.
+#[derive(Default)]
+struct Misdirection {
+    since: Option<Instant>,
+}
+
+impl Misdirection {
+    /// Takes the error of each partition in a response. Returns one of them if it is time to reconnect.
+    fn observe(&mut self, now: Instant, errors: impl IntoIterator<Item = Option<ErrorCode>>) -> Option<ErrorCode> {
+        let mut found = None;
+        for error in errors {
+            match error {
+                Some(
+                    ErrorCode::NotLeaderOrFollower | ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId,
+                ) => found = error,
+                Some(_) => {}
+                None => {
+                    self.since = None;
+                    return None;
+                }
+            }
+        }
+        let code = found?;
+        self.since.get_or_insert(now);
+        self.since.take_if(|since| now - *since >= MISDIRECTION_TIMEOUT).map(|_| code)
+    }
+}
+
 pub(crate) struct Fetcher {
     link: Arc<RunningLink>,
     broker: SourceBroker,
     options: ClientOptions,
     connection: Option<Connection>,
+    misdirection: Misdirection,
     /// The next request starts with this partition, for which the last response had no space.
     first: Option<TopicIdPartition>,
 }
 
 impl Fetcher {
     pub fn new(link: Arc<RunningLink>, broker: SourceBroker, options: ClientOptions) -> Fetcher {
-        Fetcher { link, broker, options, connection: None, first: None }
+        Fetcher { link, broker, options, connection: None, misdirection: Misdirection::default(), first: None }
     }
 
     pub async fn run(mut self) {
@@ -197,6 +241,10 @@ impl Fetcher {
         } else {
             self.fetch(&connection, requested, wait).await?
         };
+        if let Some(code) = self.misdirection.observe(Instant::now(), responses.iter().map(|(_, it)| it.error_code())) {
+            let cause = SourceError::Rejected { code }.to_string();
+            return Err(ClientError::Connection { address: connection.address().to_owned(), cause });
+        }
         self.connection = Some(connection);
         Ok(responses)
     }
@@ -209,7 +257,11 @@ impl Fetcher {
             let address = self.broker.host.clone();
             self.options = renewed.map_err(|error| ClientError::Connection { address, cause: error.to_string() })?;
         }
-        opened
+        let connection = opened?;
+        let expected =
+            ExpectedNode { cluster_id: Some(&link.link.source_cluster_id), node_id: BrokerId(self.broker.id) };
+        connection.verify(expected, &self.options).await?;
+        Ok(connection)
     }
 
     async fn fetch(
@@ -367,5 +419,28 @@ fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchH
             .transpose()
             .map_err(CopyError::CorruptLastBatch),
         Err(error) => Err(CopyError::UnreadableLastBatch(error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_connection_that_serves_nothing_for_a_while_is_replaced() {
+        // One response per second: not the leader, unknown topic, not authorized, partly served.
+        for (responses, expected) in [("nnnuuun", "..x..x."), ("nnsnnsnn", "........"), ("aaaa", "....")] {
+            let (mut misdirection, start) = (Misdirection::default(), Instant::now());
+            let reconnects = responses.chars().zip(0..).map(|(response, second)| {
+                let errors = match response {
+                    'n' => vec![Some(ErrorCode::NotLeaderOrFollower)],
+                    'u' => vec![Some(ErrorCode::UnknownTopicOrPartition)],
+                    'a' => vec![Some(ErrorCode::TopicAuthorizationFailed)],
+                    _ => vec![Some(ErrorCode::NotLeaderOrFollower), None],
+                };
+                misdirection.observe(start + Duration::from_secs(second), errors).map_or('.', |_| 'x')
+            });
+            assert_eq!(String::from_iter(reconnects), expected, "{responses}");
+        }
     }
 }

@@ -87,6 +87,11 @@ pub enum MetadataRecord {
         broker: BrokerId,
         demotion: Option<Demotion>,
     },
+    /// An operator started or ended the maintenance of a broker or controller.
+    SetMaintenance {
+        node: BrokerId,
+        is_on: bool,
+    },
     /// Replaces the set of broken links between brokers.
     SetBrokenLinks(Vec<BrokenLink>),
     /// A topic was created. `CreatePartition` records add its partitions.

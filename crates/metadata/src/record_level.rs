@@ -10,7 +10,7 @@
 //! | 4 | for cluster links: exclusions, promotion IDs, start positions, rewinds, `Link::moved_offsets` |
 //! | 4 | for cluster links: `Link::grown_topics`, `Mirror::may_have_diverged`, `SetDeletedMirror` |
 //! | 4 | the time of an `Activate` record |
-//! | 5 | demotions for other causes than slowness; broken links |
+//! | 5 | demotions for other causes than slowness; broken links; maintenance |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field
@@ -90,7 +90,8 @@ impl MetadataRecord {
             Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } => 4,
             Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
-            Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
+Self::SetMaintenance { node: _, is_on: _ } => 5,
+Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
@@ -103,7 +104,7 @@ fn demotion_level(Demotion { cause, quiet_period_ms: _, stays_in_sync: _ }: Demo
         DemotionCause::Slow(Slowness {
             resource: SlowResource::Disk | SlowResource::Cpu, delay_ms: _, peer_delay_ms: _,
         }) => 4,
-        DemotionCause::Unreachable | DemotionCause::DiskFull | DemotionCause::Flapping | DemotionCause::Maintenance => 5,
+        DemotionCause::Unreachable | DemotionCause::DiskFull | DemotionCause::Flapping => 5,
     }
 }
 

@@ -12,9 +12,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime}
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
-    Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, DemotionCause, EntryOutcome, MetadataEntry,
-    MetadataImage, MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings,
-    TopicImage,
+    Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, EntryOutcome, MetadataEntry, MetadataImage,
+    MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -65,9 +64,7 @@ impl MetadataImage {
             MetadataRecord::Activate { controller, epoch, time } => self.activate(*controller, *epoch, *time)?,
             MetadataRecord::FormCluster { cluster_id } => self.cluster_id = Some(cluster_id.clone()),
             MetadataRecord::TakeOver(origin) => self.origin = Some(*origin),
-            MetadataRecord::SetFeatureLevel { name, level } => {
-                set(&mut self.features, name.clone(), Some(*level).filter(|level| *level != 0));
-            }
+            MetadataRecord::SetFeatureLevel { name, level } => self.set_feature_level(name, *level),
             MetadataRecord::RegisterController { controller, features } => {
                 self.controllers.insert(*controller, features.clone());
             }
@@ -78,6 +75,8 @@ impl MetadataImage {
                 set(&mut self.generations, *broker, self.brokers.contains_key(broker).then(|| generations.clone()));
             }
             MetadataRecord::SetDemotion { broker, demotion } => self.set_demotion(*broker, *demotion),
+            MetadataRecord::SetMaintenance { node, is_on: true } => _ = self.maintenance.insert(*node),
+            MetadataRecord::SetMaintenance { node, is_on: false } => _ = self.maintenance.remove(node),
             MetadataRecord::SetBrokenLinks(links) => self.recorded_broken_links = links.iter().copied().collect(),
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.set_broker_state(*broker, *broker_epoch, BrokerState::Fenced);
@@ -165,11 +164,15 @@ impl MetadataImage {
         Ok(())
     }
 
+    fn set_feature_level(&mut self, name: &Arc<str>, level: i16) {
+        set(&mut self.features, name.clone(), Some(level).filter(|level| *level != 0));
+    }
+
     fn register(&mut self, registration: &Arc<BrokerRegistration>) -> Result<(), BrokenInvariant> {
         if let Some(before) = self.broker_epoch(registration.id) {
             let now = registration.broker_epoch;
             ensure!(now >= before, "epoch of broker {} must never fall: {before} to {now}", registration.id);
-            if now > before && !self.is_in_maintenance(registration.id) {
+            if now > before {
                 self.demotions.remove(&registration.id);
             }
         }
@@ -182,6 +185,7 @@ impl MetadataImage {
             self.brokers.remove(&broker);
             self.generations.remove(&broker);
             self.demotions.remove(&broker);
+            self.maintenance.remove(&broker);
             self.configs.remove(&ConfigResource::broker(broker));
         }
     }
@@ -189,13 +193,12 @@ impl MetadataImage {
     fn unregister_controller(&mut self, controller: BrokerId) {
         self.controllers.remove(&controller);
         if !self.brokers.contains_key(&controller) {
-            self.demotions.remove(&controller);
+            self.maintenance.remove(&controller);
         }
     }
 
     fn set_demotion(&mut self, broker: BrokerId, demotion: Option<Demotion>) {
-        let demotion =
-            demotion.filter(|it| it.cause == DemotionCause::Maintenance || self.brokers.contains_key(&broker));
+        let demotion = demotion.filter(|_| self.brokers.contains_key(&broker));
         set(&mut self.demotions, broker, demotion);
     }
 

@@ -91,7 +91,9 @@ impl MetadataImage {
         let demotions = demotions.map(|(id, it)| MetadataRecord::SetDemotion { broker: *id, demotion: Some(*it) });
         let links = Vec::from_iter(self.recorded_broken_links.iter().copied());
         let links = (!links.is_empty()).then_some(MetadataRecord::SetBrokenLinks(links));
-        registrations.chain(demotions).chain(links).chain(self.generations.iter().map(|(broker, generations)| {
+        let maintenance = self.maintenance.iter().map(|id| MetadataRecord::SetMaintenance { node: *id, is_on: true });
+        let conditions = demotions.chain(maintenance).chain(links);
+        registrations.chain(conditions).chain(self.generations.iter().map(|(broker, generations)| {
             MetadataRecord::SetGenerations { broker: *broker, generations: generations.clone() }
         }))
     }

@@ -46,7 +46,7 @@ pub use dial::{HttpClient, HttpError, HttpLimits};
 pub use dial::{Provider, ProviderTimeouts, TokenSource};
 pub use dial::{SaslCredentials, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseFuture};
-pub use exchange::{Exchange, ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions};
+pub use exchange::{Exchange, ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions, versions_request};
 pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};
 pub use liveness::ping_interval;

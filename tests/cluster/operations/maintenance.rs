@@ -28,7 +28,7 @@ fn the_active_controller_hands_over_and_stays_in_maintenance_across_a_restart() 
     create_topic(&cluster, "1:2:3,2:3:1,3:1:2");
     let node = active_controller(&cluster);
     let other = node % 3 + 1;
-    run(&cluster, "maintenance", &["start", &node.to_string()]);
+    assert!(run(&cluster, "maintenance", &["start", &node.to_string()]).contains("must stay healthy for 3 s"));
     assert_ne!(active_controller(&cluster), node);
     wait_until("all brokers to know the new leaders", WAIT_TIMEOUT, || !leads(&cluster, node));
     assert_rejected(&cluster, other, &format!("node {node} is in maintenance"));

@@ -38,6 +38,7 @@ pub(super) fn source_properties(file: Option<&Path>) -> Result<BTreeMap<String, 
     properties.get("client.id");
     properties.millis("request.timeout.ms")?;
     properties.millis("socket.connection.setup.timeout.ms")?;
+    raftsman_client::ClientOptions::node_check_from(|key| properties.get(key)).map_err(Failure::Usage)?;
     let has_tls = properties.get("security.protocol").is_some_and(|name| name.to_ascii_uppercase().ends_with("SSL"));
     let mut used = properties.used();
     if has_tls && !references.iter().any(|key| key.starts_with("ssl.")) {

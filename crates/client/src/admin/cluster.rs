@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use raftsman_protocol::Str;
-use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
 use raftsman_protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponseBroker};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
@@ -179,11 +178,7 @@ impl Client {
 
 /// Asks for APIs and features.
 pub(super) async fn ask_versions(connection: &Connection) -> Result<ApiVersionsResponse, ClientError> {
-    let request = ApiVersionsRequest {
-        client_software_name: Str::from("raftsman"),
-        client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
-        ..ApiVersionsRequest::default()
-    };
+    let request = raftsman_net::versions_request();
     let response = connection.request(&request, API_VERSIONS_VERSION).await?;
     check(response.error_code, None, || format!("versions of {}", connection.address()))?;
     Ok(response)

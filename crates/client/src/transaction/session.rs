@@ -1,5 +1,5 @@
 use raftsman_protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
-use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
 use raftsman_protocol::messages::end_txn::EndTxnRequest;
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
 use raftsman_protocol::{Request, Str};
@@ -69,11 +69,7 @@ impl Session {
 
     /// Whether the cluster gives each transaction an epoch of its own.
     async fn has_epochs(&mut self) -> Result<bool, ClientError> {
-        let request = ApiVersionsRequest {
-            client_software_name: Str::from("raftsman"),
-            client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
-            ..ApiVersionsRequest::default()
-        };
+        let request = raftsman_net::versions_request();
         let response: ApiVersionsResponse =
             self.ask(&request, API_VERSIONS_VERSION, |response| response.error_code).await?;
         let level = response.finalized_features.iter().find(|feature| feature.name == *TRANSACTION_VERSION);

@@ -109,8 +109,8 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         }
         MetadataRecord::SetDeletedMirror { topic, mirror: None, .. } => format!("let deleted topic {topic} be mirrored again"),
         MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
-        MetadataRecord::SetDemotion { broker, demotion: Some(_) } => format!("started maintenance of node {broker}"),
-        MetadataRecord::SetDemotion { broker, demotion: None } => format!("ended maintenance of node {broker}"),
+        MetadataRecord::SetMaintenance { node, is_on: true } => format!("started maintenance of node {node}"),
+        MetadataRecord::SetMaintenance { node, is_on: false } => format!("ended maintenance of node {node}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
         MetadataRecord::AllocateProducerIds { next_producer_id, .. } => format!("raised the next producer id to {next_producer_id}"),
@@ -126,6 +126,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::RegisterController { .. }
         | MetadataRecord::RegisterBroker(_)
         | MetadataRecord::SetGenerations { .. }
+        | MetadataRecord::SetDemotion { .. }
         | MetadataRecord::SetBrokenLinks(_)
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }

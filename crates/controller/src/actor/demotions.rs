@@ -52,6 +52,7 @@ impl<R: Rng> Actor<R> {
         }
         self.demotions.shutdowns.retain(|broker, _| self.sessions.is_stopping(broker.broker));
         let has_work = !self.applied.demotions.is_empty()
+            || !self.applied.maintenance.is_empty()
             || !self.applied.recorded_broken_links.is_empty()
             || self.reports.received.fitness.has_faults();
         if has_work && self.pacing.may_step(now, &self.sessions, &self.applied, effects) {

@@ -1,6 +1,6 @@
 //! How the controller reacts to broken links, to full disks, and to losing most brokers.
 
-use raftsman_metadata::{BrokerCondition, Demotion, MetadataImage, MetadataRecord, features};
+use raftsman_metadata::{BrokerCondition, MetadataImage, MetadataRecord, features};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::demotions_tests::{ask, state, three_brokers};
@@ -153,14 +153,17 @@ fn a_leadership_returns_only_when_the_followers_reach_the_broker() {
 }
 
 #[test]
-fn maintenance_moves_only_leaderships_and_never_ends_by_itself() {
+fn maintenance_moves_leaderships_hides_no_fault_and_never_ends_by_itself() {
     let mut bench = cluster(2, 5);
-    bench
-        .log
-        .replay_record(&MetadataRecord::SetDemotion { broker: BrokerId(2), demotion: Some(Demotion::MAINTENANCE) });
+    bench.log.replay_record(&MetadataRecord::SetMaintenance { node: BrokerId(2), is_on: true });
     fail_over(&mut bench);
     run(&mut bench, 20_000, Faults::default());
-    assert_eq!((demotions(&bench), state(&bench, "b")), (vec![(2, "maintenance")], (3, vec![2, 3, 1])));
+    assert_eq!((demotions(&bench), state(&bench, "b")), (vec![], (3, vec![2, 3, 1])));
+    run(&mut bench, 3000, Faults { full: &[2], ..Faults::default() });
+    assert_eq!((demotions(&bench), state(&bench, "b")), (vec![(2, "full")], (3, vec![3, 1])));
+    run(&mut bench, 40_000, Faults::default());
+    assert_eq!((demotions(&bench), state(&bench, "b").0), (vec![], 3));
+    assert!(MetadataImage::from_snapshot(bench.log.version, bench.log.to_records()).is_in_maintenance(BrokerId(2)));
 }
 
 #[test]

@@ -124,8 +124,9 @@ fn cause(
             if reports.fitness().has_faults() {
                 return info("partitions avoid full disks and broken links".to_owned());
             }
-            let demoted = Vec::from_iter(image.demotions.keys().map(ToString::to_string));
-            info(format!("broker {} is still demoted", demoted.join(" and broker ")))
+            let demoted = image.demotions.keys().map(|id| format!("broker {id} is still demoted"));
+            let in_maintenance = image.maintenance.iter().map(|id| format!("node {id} is in maintenance"));
+            info(Vec::from_iter(demoted.chain(in_maintenance)).join(" and "))
         }
         Request::RegisterBroker(request) => describe_restart(request, image, reports),
         Request::ElectLeaderless(_) => info("the logs of the replicas were compared".to_owned()),

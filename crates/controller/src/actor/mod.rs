@@ -370,7 +370,8 @@ impl<R: Rng> Actor<R> {
         self.sessions.observe(now, &self.applied, &image);
         self.returns.observe(now, &self.applied, &image);
         self.demotions.degradation.observe(now, &self.applied, &image);
-        if self.is_active() && self.applied.demotions.keys().any(|id| !image.is_demoted(*id)) {
+        let may_lead = |id: &BrokerId| !image.avoids_leading(*id);
+        if self.is_active() && self.applied.demotions.keys().chain(&self.applied.maintenance).any(may_lead) {
             self.rebalance_soon(now);
         }
         self.applied = image;

@@ -42,11 +42,16 @@ const MIN_PAUSE_MS: u32 = 500;
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
 const MAX_QUIET_PERIOD_MS: u32 = 640_000;
 /// The limit for other causes than slowness. A demotion takes load off a slow broker and so may hide its slowness, but
-/// the other faults remain visible.
+/// the other faults usually remain visible.
 const MAX_FAULT_QUIET_PERIOD_MS: u32 = 30_000;
 /// If a broker is demoted again within this time after its last demotion ended, its quiet period doubles, up to
 /// `MAX_QUIET_PERIOD_MS`. The quiet period is how long a broker must work normally for its demotion to end.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
+/// A relapse is prompt if a broker is unreachable again within this time, which covers the return of its leaderships.
+const PROMPT_RELAPSE_WINDOW: Duration = Duration::from_secs(20);
+/// This many prompt relapses in a row lift `MAX_FAULT_QUIET_PERIOD_MS`. They indicate a fault that shows only under
+/// load, such as a link that drops large packets.
+const HIDDEN_FAULT_RELAPSES: u32 = 3;
 
 /// The resources that are checked for slowness. The CPU is checked first, because a broker that is short of CPU also
 /// measures slow flushes, and its disk should not be blamed for that.
@@ -79,6 +84,8 @@ pub struct Degradation {
     slow: Vec<(BrokerReference, Slowness)>,
     /// Each broker's last demotion, and when it ended.
     ended: BTreeMap<BrokerId, (MonotonicTime, Demotion)>,
+    /// The broker that was demoted last, and its number of consecutive prompt relapses. Any other fault resets it.
+    relapse_streak: Option<(BrokerId, u32)>,
     /// When each broker was last fenced, latest first. A restart begins a new list.
     fencings: BTreeMap<BrokerReference, [Option<MonotonicTime>; FLAPS]>,
 }
@@ -131,7 +138,11 @@ impl Degradation {
         for (id, demotion) in before.demotions.iter().filter(|(id, _)| !after.is_demoted(**id)) {
             self.ended.insert(*id, (now, *demotion));
         }
+        for (id, demotion) in after.demotions.iter().filter(|(id, _)| !before.is_demoted(**id)) {
+            self.relapse_streak = Some((*id, self.prompt_relapses(now, *id, demotion.cause)));
+        }
         for fenced in after.brokers.values().filter(|it| it.state == BrokerState::Fenced && before.is_active(it.id)) {
+            self.relapse_streak = None;
             let broker = BrokerReference { broker: fenced.id, broker_epoch: fenced.broker_epoch };
             if is_registered(before, broker) {
                 let times = self.fencings.entry(broker).or_default();
@@ -214,7 +225,6 @@ impl Degradation {
             true => self.restorations(now, image, &unfit, &normal),
             false => image.demotions.keys().copied().map(DegradationEffect::Restore).collect(),
         };
-        effects.retain(|effect| !matches!(effect, DegradationEffect::Restore(id) if image.is_in_maintenance(*id)));
         for (broker, cause) in unfit.into_iter().filter(|(broker, _)| !image.is_demoted(broker.broker)) {
             let disabled = (!is_enabled).then_some("broker.demotion.enable is false");
             let Some(reason) = disabled.or_else(|| why_not_demotable(image, broker.broker, cause)) else {
@@ -339,13 +349,22 @@ impl Degradation {
         effects
     }
 
+    /// Returns the broker's number of consecutive prompt relapses if it is demoted now.
+    fn prompt_relapses(&self, now: MonotonicTime, broker: BrokerId, cause: DemotionCause) -> u32 {
+        let is_prompt = self.ended.get(&broker).is_some_and(|(at, last)| {
+            cause == DemotionCause::Unreachable && last.cause == cause && now.since(*at) <= PROMPT_RELAPSE_WINDOW
+        });
+        self.relapse_streak.filter(|(id, _)| *id == broker && is_prompt).map_or(0, |(_, count)| count.saturating_add(1))
+    }
+
     fn next_quiet_period_ms(&self, now: MonotonicTime, broker: BrokerId, cause: DemotionCause) -> u32 {
         let is_slow = cause.slowness().is_some();
         let relapse = self
             .ended
             .get(&broker)
             .filter(|(at, last)| now.since(*at) < RELAPSE_WINDOW && last.cause.slowness().is_some() == is_slow);
-        let max_ms = if is_slow { MAX_QUIET_PERIOD_MS } else { MAX_FAULT_QUIET_PERIOD_MS };
+        let may_be_hidden = is_slow || self.prompt_relapses(now, broker, cause) >= HIDDEN_FAULT_RELAPSES;
+        let max_ms = if may_be_hidden { MAX_QUIET_PERIOD_MS } else { MAX_FAULT_QUIET_PERIOD_MS };
         relapse.map_or(0, |(_, last)| last.quiet_period_ms.saturating_mul(2)).clamp(FIRST_QUIET_PERIOD_MS, max_ms)
     }
 }

@@ -1,4 +1,4 @@
-//! Queries that the leader sends to the other voters before it trusts its own clock or metadata.
+//! Queries that the leader sends to the other voters before it trusts its own clock, metadata or reachability.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,20 +18,36 @@ impl Quorum {
     /// Reads the wall clocks of the other voters. The value is `None` for a voter that does not respond. Voters whose
     /// release does not report the clock are omitted.
     pub async fn read_clocks(&self) -> BTreeMap<BrokerId, Option<WallTime>> {
-        let membership = self.metrics().borrow().membership_config.membership().clone();
-        let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
-        let asked = voters.filter(|node| node.node_id != self.node_id()).map(|node| async {
-            match self.describe_voter(node).await {
-                Some(member) => member.wall_time_ms.map(|ms| (node.node_id, Some(WallTime(ms)))),
-                None => Some((node.node_id, None)),
-            }
-        });
-        join_all(asked).await.into_iter().flatten().collect_map()
+        let clock = |(id, member): (BrokerId, Option<pb::Member>)| match member {
+            Some(member) => member.wall_time_ms.map(|ms| (id, Some(WallTime(ms)))),
+            None => Some((id, None)),
+        };
+        self.describe_other_voters(false, TIMEOUT).await.into_iter().filter_map(clock).collect_map()
     }
 
-    async fn describe_voter(&self, node: &QuorumNode) -> Option<pb::Member> {
+    /// Has the other voters contact each other. Returns, for each one that responds, the voters that it cannot reach.
+    pub async fn probe_links(&self) -> BTreeMap<BrokerId, Vec<i32>> {
+        let members = self.describe_other_voters(true, 2 * self.with_distance(TIMEOUT)).await;
+        members.into_iter().filter_map(|(id, member)| Some((id, member?.unreachable_voters))).collect_map()
+    }
+
+    pub(super) async fn unreachable_voters(&self) -> Vec<i32> {
+        let members = self.describe_other_voters(false, self.with_distance(TIMEOUT)).await;
+        members.into_iter().filter(|(_, member)| member.is_none()).map(|(id, _)| id.0).collect()
+    }
+
+    async fn describe_other_voters(&self, probes_voters: bool, limit: Duration) -> Vec<(BrokerId, Option<pb::Member>)> {
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
+        let asked = voters.filter(|node| node.node_id != self.node_id()).map(|node| async move {
+            (node.node_id, timeout(limit, self.describe_voter(node, probes_voters)).await.ok().flatten())
+        });
+        join_all(asked).await
+    }
+
+    async fn describe_voter(&self, node: &QuorumNode, probes_voters: bool) -> Option<pb::Member> {
         let mut client = self.peers.client(&self.address_book.address_of(node)).ok()?;
-        let reply = timeout(TIMEOUT, client.describe_member(pb::DescribeMemberRequest::default())).await.ok()?.ok()?;
+        let reply = client.describe_member(pb::DescribeMemberRequest { committed: None, probes_voters }).await.ok()?;
         Some(reply.into_inner()).filter(|member| member.node.as_ref().is_some_and(|it| it.node_id == node.node_id.0))
     }
 

@@ -74,6 +74,7 @@ impl RaftService {
             promised_to: binding.and_then(|b| b.promised_to),
             leader,
             lost_log: pristine && quorum.address_book.earlier_life().is_some(),
+            unreachable_voters: Vec::new(),
             listed_voters: listed.into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
             first_users: match quorum.feed.image().cluster_id {
@@ -193,7 +194,11 @@ impl raft_server::Raft for RaftService {
         &self,
         request: Request<pb::DescribeMemberRequest>,
     ) -> Result<Response<pb::Member>, Status> {
-        let member = self.describe(request.into_inner().committed)?;
+        let request = request.into_inner();
+        let mut member = self.describe(request.committed)?;
+        if request.probes_voters {
+            member.unreachable_voters = self.quorum.unreachable_voters().await;
+        }
         if member.log.as_ref().is_some_and(|log| log.comparison() != pb::Comparison::Compatible) {
             self.quorum.verification.is_due.notify_one();
         }

@@ -1,5 +1,6 @@
 //! Finds out which nodes are alive, before the controller decides whether one may be stopped.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_rpc::controller::BrokerPosition;
@@ -25,10 +26,13 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
     let before = quorum.state();
     let term = before.leads_in_term?;
     let log_end = before.members.iter().map(|member| member.last_log_index).max()?;
+    let is_voter = before.members.iter().any(|member| member.is_voter && member.node.node_id == node);
+    let probes = if is_voter { quorum.probe_links().await } else { BTreeMap::new() };
+    let broken = BTreeSet::from_iter(probes.iter().flat_map(|(from, all)| all.iter().map(|to| (*from, BrokerId(*to)))));
     loop {
         sleep(POLL_INTERVAL).await;
         let waited = began.elapsed();
-        let mut survey = NodeSurvey::default();
+        let mut survey = NodeSurvey { broken_controller_links: broken.clone(), ..NodeSurvey::default() };
         for position in broker_positions().await {
             if u128::from(position.ms_since_heartbeat) < waited.as_millis() && position.metadata_version >= version {
                 survey.responsive_brokers.insert(BrokerId(position.broker_id));
@@ -40,7 +44,7 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
         }
         for voter in state.members.iter().filter(|member| member.is_voter) {
             let id = voter.node.node_id;
-            let has_responded = id == quorum.node_id() || quorum.contact(voter).responded_at > Some(began);
+            let has_responded = id == quorum.node_id() || probes.contains_key(&id);
             match has_responded && voter.last_log_index >= log_end {
                 true => survey.responsive_voters.push(id),
                 false => survey.missing_voters.push(id),
@@ -49,7 +53,7 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
         let image = quorum.feed().image();
         let mut brokers = image.brokers.keys().filter(|id| **id != node && image.is_active(**id));
         let awaits_broker = brokers.any(|id| !survey.responsive_brokers.contains(id));
-        let awaits_voter = waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| *id != node);
+        let awaits_voter = is_voter && waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| *id != node);
         if waited >= timeout || !(awaits_broker || awaits_voter) {
             return Some(survey);
         }

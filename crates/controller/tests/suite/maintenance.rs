@@ -27,7 +27,7 @@ impl Cluster {
         let survey = NodeSurvey {
             responsive_brokers: [1, 2, 3].map(BrokerId).into(),
             responsive_voters: [1, 2, 9].map(BrokerId).into(),
-            missing_voters: Vec::new(),
+            ..NodeSurvey::default()
         };
         let mut cluster = Cluster { world, survey };
         cluster.create("orders", 3, "2");
@@ -44,7 +44,7 @@ impl Cluster {
     }
 
     fn demote(&mut self, broker: i32) {
-        let demotion = Demotion { cause: DemotionCause::Flapping, ..Demotion::MAINTENANCE };
+        let demotion = Demotion { cause: DemotionCause::Flapping, quiet_period_ms: 1, stays_in_sync: false };
         self.world.image.demotions.insert(BrokerId(broker), demotion);
     }
 
@@ -65,7 +65,9 @@ impl Cluster {
 #[test]
 fn a_rejection_names_its_cause_and_starts_nothing() {
     type Fault = fn(&mut Cluster);
-    let cases: [(Fault, &str); 13] = [
+    let cases: [(Fault, &str); 15] = [
+        (|c| _ = c.survey.broken_controller_links.insert((BrokerId(9), BrokerId(1))), "9 cannot reach controller 1"),
+        (|c| _ = c.world.reports.fitness.unconfirmed.insert((BrokerId(1), BrokerId(3))), "not connected to broker 3"),
         (|c| c.create("single", 1, "1"), "single. Add replicas with `raftsman balance --min-replication-factor 3"),
         (|c| c.create("strict", 3, "3"), "strict. Add a broker"),
         (|c| c.fence(3), "orders-2 would fall below min.insync.replicas, because broker 3 is down"),
@@ -100,7 +102,7 @@ fn a_rejection_names_its_cause_and_starts_nothing() {
         fault(&mut cluster);
         let response = cluster.send("start", 2);
         assert!(response.contains(cause), "{cause}: {response}");
-        assert!(!cluster.world.image.is_demoted(BrokerId(2)), "{cause}");
+        assert!(!cluster.world.image.is_in_maintenance(BrokerId(2)), "{cause}");
     }
     for action in ["start", "stop"] {
         assert!(Cluster::new().send(action, 7).contains("no node 7"));
@@ -121,11 +123,24 @@ fn a_node_is_ready_only_while_it_has_no_role_and_the_others_are_healthy() {
 }
 
 #[test]
-fn an_impaired_broker_can_enter_maintenance_and_stop_ends_no_other_demotion() {
+fn links_that_the_remaining_nodes_do_not_need_are_no_obstacle() {
+    let mut cluster = Cluster::new();
+    cluster.survey.responsive_voters.extend([7, 8].map(BrokerId));
+    cluster.survey.broken_controller_links = [(1, 2), (8, 9)].map(|(from, to)| (BrokerId(from), BrokerId(to))).into();
+    cluster.world.reports.fitness.unconfirmed.insert((BrokerId(1), BrokerId(2)));
+    assert_eq!(cluster.send("start", 2), "it still leads 1 partition");
+}
+
+#[test]
+fn an_impaired_broker_can_enter_maintenance_and_keeps_its_demotion() {
     let mut cluster = Cluster::new();
     cluster.demote(2);
-    assert_eq!(cluster.send("stop", 2), "done");
-    assert!(cluster.world.image.is_demoted(BrokerId(2)));
+    let demotions = cluster.world.image.demotions.clone();
+    for action in ["start", "stop"] {
+        cluster.send(action, 2);
+        assert_eq!(cluster.world.image.is_in_maintenance(BrokerId(2)), action == "start");
+        assert_eq!(cluster.world.image.demotions, demotions);
+    }
     cluster.fence(2);
     assert_eq!(cluster.send("start", 2), "done");
     assert!(cluster.world.image.is_in_maintenance(BrokerId(2)));
@@ -172,8 +187,8 @@ fn in_random_histories_a_ready_node_fails_without_an_election_or_a_blocked_parti
                     }
                 }
             }
-            let demoted = cluster.world.image.demotions.keys().map(|id| id.0);
-            assert!(demoted.eq(in_maintenance), "seed {seed}, step {step}");
+            let recorded = cluster.world.image.maintenance.iter().map(|id| id.0);
+            assert!(recorded.eq(in_maintenance), "seed {seed}, step {step}");
         }
     }
     assert!(stopped > 40, "{stopped}");

@@ -35,6 +35,12 @@ pub(super) enum Event {
     BrokerRemoved {
         broker: i32,
     },
+    MaintenanceStarted {
+        node: i32,
+    },
+    MaintenanceEnded {
+        node: i32,
+    },
     /// Another controller became active.
     Controller {
         node: i32,
@@ -96,6 +102,8 @@ impl Event {
             | Event::BrokerDemoted { .. }
             | Event::BrokerRestored { .. }
             | Event::BrokerRemoved { .. }
+            | Event::MaintenanceStarted { .. }
+            | Event::MaintenanceEnded { .. }
             | Event::Controller { .. }
             | Event::Contact { .. } => true,
         }
@@ -122,6 +130,10 @@ impl Event {
 pub(super) fn events(before: &MetadataImage, after: &MetadataImage) -> Vec<Event> {
     let delta = MetadataDelta::between(before, after);
     let mut events: Vec<Event> = delta.brokers.iter().filter_map(|id| of_broker(*id, before, after, &delta)).collect();
+    let ended = before.maintenance.iter().filter(|id| !after.is_in_maintenance(**id));
+    events.extend(ended.map(|id| Event::MaintenanceEnded { node: id.0 }));
+    let started = after.maintenance.iter().filter(|id| !before.is_in_maintenance(**id));
+    events.extend(started.map(|id| Event::MaintenanceStarted { node: id.0 }));
     let controller = |image: &MetadataImage| image.controller.map(|(id, _)| id);
     if let Some(node) = controller(after).filter(|_| controller(before) != controller(after)) {
         events.push(Event::Controller { node: node.0 });
@@ -241,6 +253,14 @@ mod tests {
         after.topics.insert(topic.id, Arc::new(topic));
         assert_eq!(events(&before, &after), [Event::BrokerDown { broker: 1, led: 1, leaderless: 0 }]);
         assert_eq!(events(&after, &before), [Event::BrokerUp { broker: 1 }, Event::CaughtUp { partitions: 2 }]);
+    }
+
+    #[test]
+    fn maintenance_is_listed_even_for_a_node_that_is_no_broker() {
+        let (before, mut after) = (image(&[]), image(&[]));
+        after.maintenance.insert(BrokerId(9));
+        assert_eq!(events(&before, &after), [Event::MaintenanceStarted { node: 9 }]);
+        assert_eq!(events(&after, &before), [Event::MaintenanceEnded { node: 9 }]);
     }
 
     #[test]

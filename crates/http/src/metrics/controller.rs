@@ -17,6 +17,7 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
         for name in DemotionCause::NAMES {
             page.sample(&DEMOTED, [broker.0.into(), name.into()], u8::from(cause.is_some_and(|it| it.name() == name)));
         }
+        page.sample(&DEMOTED, [broker.0.into(), "maintenance".into()], u8::from(cluster.maintenance.contains(broker)));
     }
     for (broker, cause) in &cluster.demotions {
         let slowness = cause.and_then(DemotionCause::slowness);

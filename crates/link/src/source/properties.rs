@@ -20,6 +20,7 @@ const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
 pub(crate) fn is_used(key: &str) -> bool {
     key.starts_with("ssl.")
         || key.starts_with("sasl.")
+        || ClientOptions::NODE_CHECK_PROPERTIES.iter().any(|(name, ..)| *name == key)
         || ["security.protocol", SourceProperties::REFERENCES, CLIENT_ID, REQUEST_TIMEOUT, CONNECT_TIMEOUT]
             .contains(&key)
 }
@@ -49,6 +50,8 @@ pub(super) fn client_options(
         security: client_security(&format!("cluster link {link}"), &property).map_err(SettingsError::Security)?,
         connect_timeout: millis(CONNECT_TIMEOUT, 5_000)?,
         request_timeout: millis(REQUEST_TIMEOUT, 30_000)?,
+        checks_node: ClientOptions::node_check_from(|key| properties.0.get(key).map(String::as_str))
+            .map_err(SettingsError::InvalidNodeCheck)?,
         ..ClientOptions::default()
     })
 }

@@ -46,13 +46,11 @@ pub enum DemotionCause {
     DiskFull,
     /// The broker was fenced repeatedly without a restart.
     Flapping,
-    /// An operator has demoted the node, which need not be a broker. Only an operator ends this demotion.
-    Maintenance,
 }
 
 impl DemotionCause {
     /// All values of [`name`](Self::name).
-    pub const NAMES: [&str; 6] = ["disk", "cpu", "unreachable", "full", "flapping", "maintenance"];
+    pub const NAMES: [&str; 5] = ["disk", "cpu", "unreachable", "full", "flapping"];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -61,7 +59,6 @@ impl DemotionCause {
             Self::Unreachable => "unreachable",
             Self::DiskFull => "full",
             Self::Flapping => "flapping",
-            Self::Maintenance => "maintenance",
         }
     }
 
@@ -77,7 +74,6 @@ impl fmt::Display for DemotionCause {
             Self::Unreachable => f.write_str("connections between it and other brokers failed"),
             Self::DiskFull => f.write_str("its disk ran out of space"),
             Self::Flapping => f.write_str("it was fenced repeatedly"),
-            Self::Maintenance => f.write_str("it is in maintenance"),
         }
     }
 }
@@ -105,8 +101,8 @@ pub struct BrokerCondition {
     pub unreachable: BTreeMap<BrokerId, BrokerEpoch>,
 }
 
-/// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. Except for maintenance,
-/// the demotion ends at the latest when the broker's registration ends.
+/// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. The demotion ends
+/// at the latest when the broker's registration ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Demotion {
     pub cause: DemotionCause,
@@ -117,14 +113,14 @@ pub struct Demotion {
     pub stays_in_sync: bool,
 }
 
-impl Demotion {
-    pub const MAINTENANCE: Demotion =
-        Demotion { cause: DemotionCause::Maintenance, quiet_period_ms: 0, stays_in_sync: true };
-}
-
 impl MetadataImage {
     pub fn is_in_maintenance(&self, id: BrokerId) -> bool {
-        self.demotions.get(&id).is_some_and(|demotion| demotion.cause == DemotionCause::Maintenance)
+        self.maintenance.contains(&id)
+    }
+
+    /// Whether the node should lead a partition or the quorum only if no other node can.
+    pub fn avoids_leading(&self, id: BrokerId) -> bool {
+        self.is_demoted(id) || self.is_in_maintenance(id)
     }
 
     /// The broken links between unfenced brokers.

@@ -55,6 +55,8 @@ pub struct MetadataImage {
     /// directory. A lower value reveals that the directory was restored from an older copy.
     pub generations: OrdMap<BrokerId, Arc<Generations>>,
     pub demotions: OrdMap<BrokerId, Demotion>,
+    /// The brokers and controllers in maintenance. It is independent of demotions, and outlasts restarts.
+    pub maintenance: OrdSet<BrokerId>,
     /// May still name brokers that were fenced since. [`broken_links`](Self::broken_links) omits those.
     pub recorded_broken_links: OrdSet<BrokenLink>,
     /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.

@@ -4,6 +4,20 @@ use raftsman_types::{BrokerId, ErrorCode};
 
 use super::{ExchangeError, ServedVersions};
 
+/// Returns an ApiVersions request that names this software.
+pub fn versions_request() -> ApiVersionsRequest {
+    ApiVersionsRequest {
+        client_software_name: "raftsman".into(),
+        client_software_version: software_version(env!("CARGO_PKG_VERSION")).into(),
+        ..ApiVersionsRequest::default()
+    }
+}
+
+/// Servers reject the `+` that precedes the build metadata of a semantic version, and a hyphen at the end.
+fn software_version(version: &str) -> String {
+    version.trim_end_matches(['-', '+', '.']).replace('+', "-")
+}
+
 /// The node that a new connection is meant to reach. After addresses have changed, a stale DNS entry may lead to another
 /// node, so the server is asked to confirm its identity (KIP-1242).
 #[derive(Debug, Clone, Copy)]
@@ -21,10 +35,9 @@ impl ExpectedNode<'_> {
     pub fn request(&self, served: &ServedVersions) -> Option<ApiVersionsRequest> {
         served.of(ApiKey::ApiVersions).filter(|versions| versions.contains(&Self::VERSION))?;
         Some(ApiVersionsRequest {
-            client_software_name: "raftsman".into(),
-            client_software_version: env!("CARGO_PKG_VERSION").into(),
             cluster_id: Some(Str::copy_from(self.cluster_id?)),
             node_id: self.node_id.0,
+            ..versions_request()
         })
     }
 
@@ -38,5 +51,14 @@ impl ExpectedNode<'_> {
             return Err(std::io::Error::other(why).into());
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn build_metadata_becomes_a_valid_software_version() {
+        let versions = ["0.3.0", "0.3.0+afd9d94", "1.0.0-rc.1+a-"].map(super::software_version);
+        assert_eq!(versions, ["0.3.0", "0.3.0-afd9d94", "1.0.0-rc.1-a"]);
     }
 }

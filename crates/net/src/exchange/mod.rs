@@ -16,7 +16,7 @@ use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsR
 use raftsman_protocol::{AnyMessage, ApiKey, Request, Str};
 use tokio::time::Instant;
 
-pub use self::expected_node::ExpectedNode;
+pub use self::expected_node::{ExpectedNode, versions_request};
 pub use self::pipelined::PipelinedExchange;
 pub(crate) use self::renewal::{Ask, Renewal};
 pub use self::wire::ExchangeError;

@@ -17,7 +17,6 @@ pub(super) fn set_demotion_to_pb(broker: BrokerId, demotion: Option<Demotion>) -
             DemotionCause::Unreachable => pb::DemotionCause::Unreachable,
             DemotionCause::DiskFull => pb::DemotionCause::DiskFull,
             DemotionCause::Flapping => pb::DemotionCause::Flapping,
-            DemotionCause::Maintenance => pb::DemotionCause::Maintenance,
         }),
     });
     Kind::SetDemotion(pb::SetDemotion { broker: broker.0, demotion })
@@ -36,7 +35,6 @@ fn demotion_from_pb(demotion: &pb::Demotion) -> Result<Demotion, ConvertError> {
         Ok(pb::DemotionCause::Unreachable) => DemotionCause::Unreachable,
         Ok(pb::DemotionCause::DiskFull) => DemotionCause::DiskFull,
         Ok(pb::DemotionCause::Flapping) => DemotionCause::Flapping,
-        Ok(pb::DemotionCause::Maintenance) => DemotionCause::Maintenance,
         Err(_) => return Err(ConvertError::OutOfRange { field: "cause", value: cause.into() }),
     };
     Ok(Demotion { cause, quiet_period_ms, stays_in_sync })

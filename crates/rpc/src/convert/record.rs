@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use raftsman_metadata::features::FeatureRange;
 use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange, PartitionImage};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
@@ -62,6 +63,17 @@ impl TryFrom<&pb::KafkaOrigin> for KafkaOrigin {
     }
 }
 
+fn controller_to_pb(controller: BrokerId, features: &[FeatureRange]) -> Kind {
+    Kind::RegisterController(pb::ControllerRegistration {
+        controller: controller.0,
+        features: features_to_pb(features),
+    })
+}
+
+fn producer_ids_to_pb(broker: BrokerId, epoch: BrokerEpoch, next_producer_id: i64) -> Kind {
+    Kind::AllocateProducerIds(pb::ProducerIdBlock { broker: broker.0, broker_epoch: epoch.0, next_producer_id })
+}
+
 fn kind_to_pb(record: &MetadataRecord) -> Kind {
     match record {
         MetadataRecord::Activate { controller, epoch, time } => {
@@ -74,12 +86,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::SetFeatureLevel { name, level } => {
             Kind::SetFeatureLevel(pb::SetFeatureLevel { name: name.to_string(), level: (*level).into() })
         }
-        MetadataRecord::RegisterController { controller, features } => {
-            Kind::RegisterController(pb::ControllerRegistration {
-                controller: controller.0,
-                features: features_to_pb(features),
-            })
-        }
+        MetadataRecord::RegisterController { controller, features } => controller_to_pb(*controller, features),
         MetadataRecord::UnregisterController { controller } => {
             Kind::UnregisterController(pb::ControllerReference { controller: controller.0 })
         }
@@ -103,6 +110,9 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::CreatePartition { topic_id, partition, state } => creation_to_pb(*topic_id, *partition, state),
         MetadataRecord::SetGenerations { broker, generations } => set_generations_to_pb(*broker, generations),
         MetadataRecord::SetDemotion { broker, demotion } => set_demotion_to_pb(*broker, *demotion),
+        &MetadataRecord::SetMaintenance { node, is_on } => {
+            Kind::SetMaintenance(pb::SetMaintenance { node: node.0, is_on })
+        }
         MetadataRecord::SetBrokenLinks(links) => broken_links_to_pb(links),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
@@ -128,8 +138,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
         MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(config_to_pb(resource, key, value)),
         MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id } => {
-            let (broker, broker_epoch, next_producer_id) = (broker.0, broker_epoch.0, *next_producer_id);
-            Kind::AllocateProducerIds(pb::ProducerIdBlock { broker, broker_epoch, next_producer_id })
+            producer_ids_to_pb(*broker, *broker_epoch, *next_producer_id)
         }
     }
 }
@@ -191,6 +200,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::CreatePartition(r) => creation_from_pb(r)?,
         Kind::SetGenerations(r) => set_generations_from_pb(r)?,
         Kind::SetDemotion(r) => set_demotion_from_pb(r)?,
+        Kind::SetMaintenance(r) => MetadataRecord::SetMaintenance { node: BrokerId(r.node), is_on: r.is_on },
         Kind::SetBrokenLinks(r) => broken_links_from_pb(r),
         Kind::CreateAcl(r) => acl_from_pb(r)?,
         Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },

@@ -180,7 +180,7 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
         MetadataRecord::ForgetTopic { topic_id },
         MetadataRecord::SetGenerations { broker: BrokerId(3), generations: Arc::new([(DirectoryId::LOST, 7)].into()) },
         MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: None },
-        MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: Some(Demotion::MAINTENANCE) },
+        MetadataRecord::SetMaintenance { node: BrokerId(3), is_on: true },
         MetadataRecord::SetBrokenLinks(vec![BrokenLink { from: BrokerId(1), to: BrokerId(2) }]),
         MetadataRecord::SetDemotion {
             broker: BrokerId(3),

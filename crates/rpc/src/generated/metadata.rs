@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 41, 34"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 41, 42, 34"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -89,6 +89,8 @@ pub mod record {
         SetDemotion(super::SetDemotion),
         #[prost(message, tag = "41")]
         SetBrokenLinks(super::SetBrokenLinks),
+        #[prost(message, tag = "42")]
+        SetMaintenance(super::SetMaintenance),
         #[prost(message, tag = "34")]
         SetDeletedMirror(super::SetDeletedMirror),
     }
@@ -222,6 +224,13 @@ pub struct Demotion {
     /// The first three fields apply only to SLOW.
     #[prost(enumeration = "DemotionCause", tag = "6")]
     pub cause: i32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetMaintenance {
+    #[prost(int32, tag = "1")]
+    pub node: i32,
+    #[prost(bool, tag = "2")]
+    pub is_on: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SetBrokenLinks {
@@ -718,7 +727,6 @@ pub enum DemotionCause {
     Unreachable = 1,
     DiskFull = 2,
     Flapping = 3,
-    Maintenance = 4,
 }
 impl DemotionCause {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -731,7 +739,6 @@ impl DemotionCause {
             Self::Unreachable => "UNREACHABLE",
             Self::DiskFull => "DISK_FULL",
             Self::Flapping => "FLAPPING",
-            Self::Maintenance => "MAINTENANCE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -741,7 +748,6 @@ impl DemotionCause {
             "UNREACHABLE" => Some(Self::Unreachable),
             "DISK_FULL" => Some(Self::DiskFull),
             "FLAPPING" => Some(Self::Flapping),
-            "MAINTENANCE" => Some(Self::Maintenance),
             _ => None,
         }
     }

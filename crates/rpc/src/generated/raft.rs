@@ -264,6 +264,9 @@ pub struct LogReport {
 pub struct DescribeMemberRequest {
     #[prost(message, optional, tag = "1")]
     pub committed: ::core::option::Option<Checkpoint>,
+    /// Asks the receiver to contact the other voters before it responds.
+    #[prost(bool, tag = "2")]
+    pub probes_voters: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Member {
@@ -304,6 +307,9 @@ pub struct Member {
     /// Absent from release 0.2.0 and earlier.
     #[prost(message, optional, tag = "11")]
     pub log: ::core::option::Option<LogReport>,
+    /// The node.ids of the voters that it has just failed to reach. Only set if the request has `probes_voters`.
+    #[prost(int32, repeated, tag = "41")]
+    pub unreachable_voters: ::prost::alloc::vec::Vec<i32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {

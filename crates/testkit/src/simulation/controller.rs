@@ -234,7 +234,7 @@ impl ControllerProcess {
             forwarded.survey = Some(NodeSurvey {
                 responsive_brokers: self.feed.image.brokers.keys().copied().collect(),
                 responsive_voters: self.setup.voters.clone(),
-                missing_voters: Vec::new(),
+                ..NodeSurvey::default()
             });
         }
         let id = RequestId(env.next_number());

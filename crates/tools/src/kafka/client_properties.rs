@@ -85,6 +85,7 @@ impl ClientProperties {
             retry_backoff,
             max_retry_backoff: max_retry_backoff.unwrap_or(defaults.max_retry_backoff.max(retry_backoff)),
             metadata_max_age: self.millis("metadata.max.age.ms")?.unwrap_or(METADATA_MAX_AGE),
+            checks_node: ClientOptions::node_check_from(|key| self.get(key)).map_err(Failure::Usage)?,
             on_long_wait: Some(super::bootstrap::report_wait),
             ..defaults
         })
@@ -104,6 +105,20 @@ mod tests {
         let flags = [("client.id".to_owned(), "flag".to_owned())];
         let options = ClientProperties::read(Some(&path), &flags).unwrap().client_options("x").unwrap();
         assert_eq!((options.client_id.as_str(), options.request_timeout.as_millis()), ("flag", 5));
+    }
+
+    #[test]
+    fn either_property_turns_the_node_check_off() {
+        for (key, value, expected) in [
+            ("client.id", "x", Some(true)),
+            ("metadata.cluster.check.enable", "FALSE", Some(false)),
+            ("metadata.recovery.strategy", "none", Some(false)),
+            ("metadata.recovery.strategy", "rebootstrap", Some(true)),
+            ("metadata.recovery.strategy", "off", None),
+        ] {
+            let properties = ClientProperties::read(None, &[(key.to_owned(), value.to_owned())]).unwrap();
+            assert_eq!(properties.client_options("x").ok().map(|it| it.checks_node), expected, "{key}={value}");
+        }
     }
 
     #[test]

@@ -25,9 +25,7 @@ pub async fn handle(
     }
     let image = ctx.state.metadata.load();
     let view = ClusterView::new(ctx, &image);
-    // Maintenance has its own field, because it is no fault, and because the node may not be a broker.
-    let in_maintenance = image.demotions.keys().filter(|id| image.is_in_maintenance(**id));
-    let cause = |id| image.demotions.get(&id).filter(|_| !image.is_in_maintenance(id)).map(|demotion| demotion.cause);
+    let cause = |id| image.demotions.get(&id).map(|demotion| demotion.cause);
     let describe = |(broker, endpoint): (&BrokerRegistration, &Listener)| DescribeClusterBroker {
         broker_id: broker.id.0,
         host: Str::copy_from(&endpoint.host),
@@ -49,7 +47,7 @@ pub async fn handle(
         controller_id: view.controller().0,
         brokers,
         is_stale: !ctx.state.replicas.is_in_contact(),
-        nodes_in_maintenance: in_maintenance.map(|id| id.0).collect(),
+        nodes_in_maintenance: image.maintenance.iter().map(|id| id.0).collect(),
         cluster_authorized_operations: if operations { ctx.cluster_operations() } else { i32::MIN },
         ..Default::default()
     })

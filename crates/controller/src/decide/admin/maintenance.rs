@@ -1,9 +1,9 @@
-//! Handles AlterMaintenance. Maintenance is a demotion that only an operator ends, so `brokers::demotion` moves the
-//! leaderships. This module decides whether the cluster can do without the node.
+//! Handles AlterMaintenance. This module decides whether the cluster can do without the node, and
+//! `brokers::demotion` moves its leaderships.
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{Demotion, MetadataImage, MetadataRecord, Operation, Resource, features};
+use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, Resource, features};
 use raftsman_protocol::messages::alter_maintenance::{AlterMaintenanceRequest, AlterMaintenanceResponse};
 use raftsman_types::{BrokerId, ErrorCode, listed, plural};
 use rand::Rng;
@@ -14,12 +14,15 @@ use crate::decide::context::{Decision, DecisionContext, Draft, RequestError};
 const MAX_NAMES: usize = 10;
 
 /// Which nodes have responded since a request arrived, and have the metadata of that moment. The metadata alone shows
-/// a failed broker as unfenced until its session expires, and never shows a failed voter.
+/// a failed broker as unfenced until its session expires, and never shows a failed voter. Voters are only asked if
+/// the request concerns a voter.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeSurvey {
     pub responsive_brokers: BTreeSet<BrokerId>,
     pub responsive_voters: Vec<BrokerId>,
     pub missing_voters: Vec<BrokerId>,
+    /// The pairs `(from, to)` of controllers in which `from` has failed to reach `to`.
+    pub broken_controller_links: BTreeSet<(BrokerId, BrokerId)>,
 }
 
 impl NodeSurvey {
@@ -67,14 +70,14 @@ fn decide(call: &Call<'_>, node: BrokerId, action: &str) -> Result<Decision<Alte
                 return reject(ErrorCode::PolicyViolation, message);
             }
             if !was_in_maintenance {
-                draft.push(MetadataRecord::SetDemotion { broker: node, demotion: Some(Demotion::MAINTENANCE) });
+                draft.push(MetadataRecord::SetMaintenance { node, is_on: true });
             }
             remaining_role(image, node)
         }
         ("check", Some(survey)) => obstacle(call.context, survey, node).or_else(|| remaining_role(image, node)),
         ("stop", _) => {
             if was_in_maintenance {
-                draft.push(MetadataRecord::SetDemotion { broker: node, demotion: None });
+                draft.push(MetadataRecord::SetMaintenance { node, is_on: false });
             }
             None
         }
@@ -97,7 +100,7 @@ fn remaining_role(image: &MetadataImage, node: BrokerId) -> Option<String> {
 /// Why the cluster cannot do without the node, and the remedy.
 fn obstacle(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) -> Option<String> {
     let image = context.image;
-    if let Some(other) = image.demotions.keys().find(|id| **id != node && image.is_in_maintenance(**id)) {
+    if let Some(other) = image.maintenance.iter().find(|id| **id != node) {
         return Some(format!(
             "node {other} is in maintenance. End that first with `raftsman maintenance stop {other}`"
         ));
@@ -106,9 +109,11 @@ fn obstacle(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) 
         return Some(format!("{link}. Repair the network first"));
     }
     lost_majority(survey, node)
+        .or_else(|| disconnected_majority(survey, node))
         .or_else(|| too_few_replicas(image, node))
         .or_else(|| too_few_in_sync(context, survey, node))
         .or_else(|| last_broker(context, survey, node))
+        .or_else(|| unconfirmed_link(context, node))
 }
 
 fn lost_majority(survey: &NodeSurvey, node: BrokerId) -> Option<String> {
@@ -120,9 +125,34 @@ fn lost_majority(survey: &NodeSurvey, node: BrokerId) -> Option<String> {
     let missing = listed(survey.missing_voters.iter().filter(|id| **id != node), MAX_NAMES);
     let remedy = match voters {
         ..3 => "Add controllers until there are three".to_owned(),
-        _ => format!("First start these voters, or let them catch up: {missing}"),
+        _ => format!(
+            "Check that these voters run and that the active controller reaches them, and let them catch up: {missing}"
+        ),
     };
     Some(format!("the quorum would lose its majority, with {remaining} of {voters} voters left. {remedy}"))
+}
+
+/// One of the remaining voters must have working links to enough others for a majority.
+fn disconnected_majority(survey: &NodeSurvey, node: BrokerId) -> Option<String> {
+    let voters = survey.responsive_voters.len() + survey.missing_voters.len();
+    let remaining = Vec::from_iter(survey.responsive_voters.iter().copied().filter(|id| *id != node));
+    let broken = &survey.broken_controller_links;
+    let (from, to) = broken.iter().find(|(from, to)| remaining.contains(from) && remaining.contains(to))?;
+    let works = |a: BrokerId, b: BrokerId| !broken.contains(&(a, b)) && !broken.contains(&(b, a));
+    let can_lead = |id: &BrokerId| remaining.iter().filter(|other| works(*id, **other)).count() > voters / 2;
+    (survey.is_voter(node) && !remaining.iter().any(can_lead)).then(|| {
+        format!(
+            "the quorum would lose its majority, because controller {from} cannot reach controller {to}. Repair the \
+             network first"
+        )
+    })
+}
+
+/// Finds a link between two other brokers that is down, but does not count as broken yet.
+fn unconfirmed_link(context: &DecisionContext<'_>, node: BrokerId) -> Option<String> {
+    let remains = |id: BrokerId| id != node && context.image.is_active(id);
+    let (from, to) = context.reports.fitness().unconfirmed.iter().find(|(from, to)| remains(*from) && remains(*to))?;
+    Some(format!("broker {from} is not connected to broker {to}. Try again, and check the network if this persists"))
 }
 
 /// Finds the topics that depend on the node even if all replicas are in sync, now or after their reassignment.

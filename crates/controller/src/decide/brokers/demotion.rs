@@ -1,5 +1,5 @@
 //! Demotes brokers that cannot serve well: moves their leaderships away, and removes them from ISRs that have enough
-//! other members.
+//! other members. Also moves the leaderships off brokers in maintenance.
 
 use raftsman_metadata::{
     Demotion, DemotionCause, MetadataImage, MetadataRecord, PartitionImage, StaticSettings, TopicImage, features,
@@ -25,11 +25,7 @@ pub fn why_not_demotable(image: &MetadataImage, id: BrokerId, cause: DemotionCau
         return Some("demotion needs raftsman.metadata.version=4");
     }
     let rack = |id: BrokerId| image.broker(id).and_then(|broker| broker.rack.as_ref());
-    let mut others = image
-        .demotions
-        .keys()
-        .copied()
-        .filter(|other| *other != id && image.is_active(*other) && !image.is_in_maintenance(*other));
+    let mut others = image.demotions.keys().copied().filter(|other| *other != id && image.is_active(*other));
     others
         .any(|other| rack(id).is_none() || rack(other) != rack(id))
         .then_some("another broker is demoted, and only one broker or rack is demoted at a time")
@@ -60,7 +56,7 @@ pub(in crate::decide) fn demote(
 /// leaderships.
 pub(in crate::decide) fn restore(context: &DecisionContext<'_>, id: BrokerId) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    if context.image.is_demoted(id) && !context.image.is_in_maintenance(id) {
+    if context.image.is_demoted(id) {
         draft.push(MetadataRecord::SetDemotion { broker: id, demotion: None });
     }
     draft.finish(())
@@ -75,7 +71,7 @@ pub(in crate::decide) fn enforce(context: &DecisionContext<'_>) -> Decision<()> 
     if features::has_demotion_causes(context.image) && !broken.iter().eq(&context.image.recorded_broken_links) {
         draft.push(MetadataRecord::SetBrokenLinks(broken.iter().copied().collect()));
     }
-    for (id, before) in context.image.demotions.iter().filter(|(_, it)| it.cause != DemotionCause::Maintenance) {
+    for (id, before) in &context.image.demotions {
         let demotion = Demotion { stays_in_sync: is_other_stopping(context, *id), ..*before };
         if demotion != *before {
             draft.push(MetadataRecord::SetDemotion { broker: *id, demotion: Some(demotion) });
@@ -97,9 +93,14 @@ fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
 /// `MAX_LEADER_MOVES_PER_STEP` partitions. Later calls from `enforce` change the rest.
 fn relieve_partitions(context: &DecisionContext<'_>, draft: &mut Draft) {
     let image = draft.image().clone();
-    let has_faults = context.reports.fitness().has_faults() && is_demotion_enabled(&image, &context.settings.file);
+    let is_enabled = is_demotion_enabled(&image, &context.settings.file);
+    let affected = context.reports.fitness().affected_brokers();
+    let may_need_relief = |p: &PartitionImage| {
+        (is_enabled && p.leader.is_some_and(|id| affected.contains(&id)))
+            || p.isr.iter().any(|id| image.avoids_leading(*id))
+    };
     let mut changed = 0;
-    for (topic, index) in partitions_where(&image, |p| has_faults || p.isr.iter().any(|id| image.is_demoted(*id))) {
+    for (topic, index) in partitions_where(&image, may_need_relief) {
         let Some(before) = topic.partition(index) else { continue };
         let Some(current) = before.leader else { continue };
         let election = Election { context, draft, acceptable: &|id| image.is_active(id) };
@@ -133,7 +134,7 @@ fn better_leader(
     let current = obstacles(leader);
     // A leader that still takes writes is better than a broker that has just returned, because clients may still be in
     // their reconnect backoff.
-    let relieves = |id| image.is_demoted(leader) && !image.is_demoted(id) && !(context.is_just_back)(id);
+    let relieves = |id| image.avoids_leading(leader) && !image.avoids_leading(id) && !(context.is_just_back)(id);
     let is_better = |id| obstacles(id).confirmed() < current.confirmed() || (relieves(id) && obstacles(id) <= current);
     let may_lead = |id: &BrokerId| partition.isr.contains(id) && image.is_active(*id) && !(context.is_stopping)(*id);
     election.fittest(topic, partition, |id| may_lead(id) && is_better(*id))

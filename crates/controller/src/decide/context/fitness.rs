@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use raftsman_metadata::{BrokenLink, MetadataImage, PartitionImage, TopicImage};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, is_internal_topic};
 
 /// What keeps unfenced brokers from serving, according to their heartbeats. Elections use it at every metadata level.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,6 +17,8 @@ pub struct Fitness {
 pub(in crate::decide) struct Obstacles {
     is_full: bool,
     cut_off_followers: usize,
+    /// Counted only for internal topics, whose leaders are coordinators and exchange requests with all other leaders.
+    broken_links_to_leaders: usize,
     unconfirmed_followers: usize,
 }
 
@@ -40,6 +42,17 @@ impl Fitness {
         !self.full.is_empty() || !self.broken.is_empty()
     }
 
+    /// Returns the brokers that are full or at either end of a broken link. No other has confirmed obstacles.
+    pub(in crate::decide) fn affected_brokers(&self) -> BTreeSet<BrokerId> {
+        self.broken.iter().flat_map(|link| [link.from, link.to]).chain(self.full.iter().copied()).collect()
+    }
+
+    /// Counts a broker's broken links in both directions, except those to brokers that give up their leaderships.
+    fn broken_links_to_leaders(&self, image: &MetadataImage, id: BrokerId) -> usize {
+        let ends = self.broken.iter().flat_map(|link| [(link.from, link.to), (link.to, link.from)]);
+        ends.filter(|(end, peer)| *end == id && image.is_active(*peer) && !image.avoids_leading(*peer)).count()
+    }
+
     pub(in crate::decide) fn obstacles(
         &self,
         image: &MetadataImage,
@@ -52,9 +65,11 @@ impl Fitness {
         let followers = |matches: &dyn Fn(BrokerId) -> bool| {
             partition.replicas.iter().filter(|id| matches(**id) && is_needed(**id)).count()
         };
+        let is_coordinator = is_internal_topic(&topic.name);
         Obstacles {
             is_full: self.is_full(leader),
             cut_off_followers: followers(&|id| self.is_broken(id, leader)),
+            broken_links_to_leaders: if is_coordinator { self.broken_links_to_leaders(image, leader) } else { 0 },
             unconfirmed_followers: followers(&|id| self.unconfirmed.contains(&(id, leader))),
         }
     }
@@ -67,6 +82,6 @@ impl Fitness {
         partition: &PartitionImage,
         id: BrokerId,
     ) -> bool {
-        !image.is_demoted(id) && self.obstacles(image, topic, partition, id) == Obstacles::default()
+        !image.avoids_leading(id) && self.obstacles(image, topic, partition, id) == Obstacles::default()
     }
 }

@@ -120,7 +120,7 @@ pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replica
         removing_replicas: Vec::new(),
         elr: Vec::new(),
         last_known_leader: None,
-        leader: isr.iter().copied().min_by_key(|id| image.is_demoted(*id)),
+        leader: isr.iter().copied().min_by_key(|id| image.avoids_leading(*id)),
         leader_epoch: LeaderEpoch(0),
         partition_epoch: PartitionEpoch(0),
         recovery_state: RecoveryState::Recovered,

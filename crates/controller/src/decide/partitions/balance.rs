@@ -79,7 +79,8 @@ pub struct LoadFigures {
 /// [`MAX_MOVES_PER_BROKER`] for each broker.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
     let most = max_moves(image).saturating_sub(moves_under_way(image));
-    if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
+    let mut avoided = image.demotions.keys().chain(&image.maintenance);
+    if most == 0 || avoided.any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
         return Vec::new();
     }
     let mut partitions: Vec<(usize, TopicIdPartition, &Arc<PartitionImage>)> = Vec::new();

@@ -166,7 +166,7 @@ impl Election<'_> {
         if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)
         } else {
-            (false, None, self.draft.image().is_demoted(id), self.draft.leaderships(id))
+            (false, None, self.draft.image().avoids_leading(id), self.draft.leaderships(id))
         }
     }
 

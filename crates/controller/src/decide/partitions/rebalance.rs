@@ -15,7 +15,7 @@ pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool 
         && partition.preferred_replica() != partition.leader
         && partition
             .preferred_replica()
-            .is_some_and(|id| partition.isr.contains(&id) && image.is_active(id) && !image.is_demoted(id))
+            .is_some_and(|id| partition.isr.contains(&id) && image.is_active(id) && !image.avoids_leading(id))
 }
 
 pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()> {

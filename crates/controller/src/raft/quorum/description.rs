@@ -68,8 +68,8 @@ impl Description {
     ) -> Vec<Description> {
         let asked = addresses.into_iter().map(|address| async move {
             let mut client = peers.client(&address).ok()?;
-            let reply =
-                timeout(limit, client.describe_member(pb::DescribeMemberRequest { committed })).await.ok()?.ok()?;
+            let request = pb::DescribeMemberRequest { committed, probes_voters: false };
+            let reply = timeout(limit, client.describe_member(request)).await.ok()?.ok()?;
             Description::new(address, &reply.into_inner())
         });
         join_all(asked).await.into_iter().flatten().collect()

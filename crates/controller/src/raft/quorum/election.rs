@@ -105,7 +105,7 @@ impl Quorum {
             membership: metrics.membership_config.clone(),
             lease: self.lease.mul_f64(self.pace()),
             may_campaign,
-            is_demoted: self.feed.image().is_demoted(self.node_id()),
+            is_demoted: self.feed.image().avoids_leading(self.node_id()),
             is_stalled: *self.stalled.borrow(),
         }
     }

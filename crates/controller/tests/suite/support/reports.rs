@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::decide::{BrokerReports, ReportedLog};
+use raftsman_controller::decide::{BrokerReports, Fitness, ReportedLog};
 use raftsman_metadata::{Generations, LogSummary};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
@@ -13,6 +13,7 @@ use crate::transcripts::{number, numbers};
 
 #[derive(Default)]
 pub struct Reports {
+    pub fitness: Fitness,
     /// Each broker's report about its log. The same report is used for every partition. `None` simulates that all
     /// brokers reported identical logs long ago.
     pub logs: Option<BTreeMap<BrokerId, ReportedLog>>,
@@ -64,6 +65,10 @@ fn parse_log(words: &[&str]) -> ReportedLog {
 }
 
 impl BrokerReports for Reports {
+    fn fitness(&self) -> &Fitness {
+        &self.fitness
+    }
+
     fn log(&self, _: TopicIdPartition, broker: BrokerId) -> ReportedLog {
         let Some(logs) = &self.logs else { return ReportedLog::Known(Arc::default()) };
         logs.get(&broker).cloned().unwrap_or(ReportedLog::Pending)

@@ -73,7 +73,7 @@ function brokerTable(state, disks) {
       broker.rack && h('span.tag.plain', {}, `rack ${broker.rack}`),
       broker.state === 'stopping' && h('span.tag.warn', {}, 'stopping'),
       broker.unreachableFrom.length > 0 && h('span.tag.bad', {}, brokenLinks(broker)),
-      broker.demotionReason && !broker.isInMaintenance && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
+      broker.demotionReason && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
       broker.failedDirectories > 0 && h('span.tag.bad', {}, plural(broker.failedDirectories, 'failed disk')),
       broker.kafka !== state.kafka && broker.kafka && h('span.tag.plain', {}, `Kafka ${broker.kafka.split('-')[0]}`),
     ];
@@ -137,6 +137,8 @@ const SENTENCES = {
   'broker-up': event => ['good', `Broker ${event.broker} is up`],
   'broker-stopping': event => ['', `Broker ${event.broker} is being stopped`],
   'broker-demoted': event => ['warn', `Broker ${event.broker} was demoted because ${event.reason}`],
+  'maintenance-started': event => ['warn', `Node ${event.node} entered maintenance`],
+  'maintenance-ended': event => ['good', `Node ${event.node} left maintenance`],
   'broker-restored': event => ['good', `Broker ${event.broker} is no longer demoted`],
   'broker-removed': event => ['', `Broker ${event.broker} was removed from the cluster`],
   controller: event => ['', `Node ${event.node} is the controller now`],

@@ -26,6 +26,9 @@ impl World {
     /// Describes something that has not settled yet, if there is anything.
     pub(super) fn unsettled(&self) -> Option<String> {
         let image = self.observer.image();
+        if !image.maintenance.is_empty() {
+            return Some(format!("nodes are still in maintenance: {:?}", image.maintenance));
+        }
         if !image.demotions.is_empty() {
             return Some(format!("brokers are still demoted: {:?}", image.demotions));
         }

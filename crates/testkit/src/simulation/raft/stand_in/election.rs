@@ -92,7 +92,7 @@ impl StandInRaft {
     /// As in the product, a demoted leader transfers without a request, and a demoted peer is no successor.
     pub(super) fn transfer_to(&mut self, now: MonotonicTime, peer: i32) {
         let RaftRole::Leader { peers } = &self.role else { return };
-        let is_demoted = |id| self.image.is_demoted(BrokerId(id));
+        let is_demoted = |id| self.image.avoids_leading(BrokerId(id));
         let is_due = is_demoted(self.id) || self.transfer_until.is_some_and(|until| now < until);
         if is_due && !is_demoted(peer) && peers[&peer].matched == self.state.last_index() {
             self.send(peer, StandInMessage::TimeoutNow { term: self.state.term });
