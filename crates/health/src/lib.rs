@@ -83,7 +83,7 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, bootstrap_servers.split(',').collect(), &quorum).await, quorum)
     };
-    let (integrity, deletion, links, directories, leaders, (nodes, quorum), min_in_sync) = tokio::join!(
+    let (integrity, deletion, links, directories, leaders, (mut nodes, quorum), min_in_sync, unchecked) = tokio::join!(
         integrity::ask(server, client, &view.cluster, deadline, flags),
         deletion::ask(server, deadline, flags),
         links::ask(server, deadline),
@@ -91,7 +91,9 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         leaders::ask(client, &view.topics, deadline),
         membership,
         leaders::min_in_sync(client, &view.topics, deadline),
+        demotions::ask_unchecked_links(server, &view.cluster, deadline, flags),
     );
+    nodes.warnings.extend(unchecked);
     // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
     let first = Report { is_stale: false, ..Report::of(&view.cluster, &view.topics) };
     let is_quorum_silent = matches!(quorum, Quorum::Silent(_));

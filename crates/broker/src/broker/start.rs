@@ -372,7 +372,9 @@ impl SessionObserver for Replicas {
     }
 
     fn condition(&self) -> raftsman_metadata::BrokerCondition {
-        self.0.replicas.condition()
+        let condition = self.0.replicas.condition();
+        self.0.transactions.peers().set_unreachable(condition.unreachable.keys().copied().collect());
+        condition
     }
 
     fn has_missing(&self) -> bool {

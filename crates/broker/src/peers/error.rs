@@ -9,6 +9,8 @@ use raftsman_types::{BrokerId, ErrorCode};
 pub enum PeerError {
     #[error("broker {0} is not part of the cluster now")]
     Absent(BrokerId),
+    #[error("the link to broker {0} is broken")]
+    Unreachable(BrokerId),
     #[error("broker {0} has no inter-broker listener")]
     NoListener(BrokerId),
     #[error("broker {broker} at {address}: {error}")]

@@ -1,4 +1,4 @@
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +15,9 @@ use super::connection::Connection;
 
 /// The maximum number of idle connections to each broker.
 const MAX_IDLE: usize = 4;
+/// How long a request may take while the link to its broker is broken. The request is still sent, because a link counts
+/// as broken for some time after its repair.
+const BROKEN_LINK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A pool of connections to the other brokers. Cheap to clone.
 #[derive(Clone)]
@@ -22,6 +25,7 @@ pub struct Peers {
     own_id: BrokerId,
     security: Security,
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
+    unreachable: Arc<watch::Sender<BTreeSet<BrokerId>>>,
     idle: Arc<Mutex<HashMap<BrokerId, Vec<Connection>>>>,
     /// The brokers whose last request failed, so that each outage is logged once.
     silent: Arc<Mutex<HashSet<BrokerId>>>,
@@ -30,7 +34,14 @@ pub struct Peers {
 impl Peers {
     /// Creates a pool that connects on first use. It takes broker addresses from the image given to [`Peers::publish`].
     pub fn new(own_id: BrokerId, security: Security) -> Peers {
-        Peers { own_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
+        Peers {
+            own_id,
+            security,
+            image: Arc::default(),
+            unreachable: Arc::default(),
+            idle: Arc::default(),
+            silent: Arc::default(),
+        }
     }
 
     /// Updates the metadata image in which the pool looks up brokers. Call this before publishing the image to the
@@ -39,6 +50,17 @@ impl Peers {
         self.image.send_replace(Arc::clone(image));
         // A fenced broker may have left without closing its connections, and may return on another host.
         self.idle.lock().retain(|broker, _| is_present(image, *broker));
+    }
+
+    /// Sets the brokers to which this broker's link is broken, and closes the idle connections of newly broken links.
+    pub(crate) fn set_unreachable(&self, brokers: BTreeSet<BrokerId>) {
+        self.unreachable.send_if_modified(|known| {
+            let before = std::mem::replace(known, brokers);
+            for broker in known.difference(&before) {
+                self.idle.lock().remove(broker);
+            }
+            *known != before
+        });
     }
 
     /// Returns the metadata image that was last passed to [`Peers::publish`].
@@ -55,7 +77,8 @@ impl Peers {
     /// broker restart, the request is sent again on a new connection.
     ///
     /// # Errors
-    /// [`PeerError`]. The request fails immediately if the broker becomes fenced.
+    /// [`PeerError`]. The request fails immediately if the broker becomes fenced, and early if the link to it is
+    /// broken, so that the caller can turn to a new leader.
     pub async fn ask<R: Request>(
         &self,
         broker: BrokerId,
@@ -65,12 +88,18 @@ impl Peers {
     ) -> Result<R::Response, PeerError> {
         let mut images = self.images();
         let fenced = images.wait_for(|image| !is_present(image, broker));
+        let mut unreachable = self.unreachable.subscribe();
+        let cut_off = async {
+            tokio::time::sleep(BROKEN_LINK_TIMEOUT).await;
+            unreachable.wait_for(|brokers| brokers.contains(&broker)).await.is_ok()
+        };
         let response = tokio::select! {
             biased;
             asked = tokio::time::timeout(timeout, self.ask_with_retries(broker, request, version)) => {
                 asked.unwrap_or(Err(PeerError::TimedOut { broker, api: R::KEY, timeout }))
             }
             _ = fenced => Err(PeerError::Absent(broker)),
+            true = cut_off => Err(PeerError::Unreachable(broker)),
         };
         self.log_reachability(broker, response.as_ref().err());
         response

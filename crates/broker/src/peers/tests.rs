@@ -221,3 +221,15 @@ async fn a_frozen_broker_is_silent_but_a_killed_one_is_not() {
     drop(frozen);
     assert!(!peers.is_silent(OTHER, LIMIT).await, "the process was killed");
 }
+
+#[tokio::test]
+async fn a_request_over_a_broken_link_fails_before_its_timeout() {
+    let (mut other, peers) = OtherBroker::start().await;
+    let request = WriteTxnMarkersRequest::default();
+    let (result, _pending) = tokio::join!(peers.ask(OTHER, &request, 1, LIMIT), async {
+        let pending = other.next().await;
+        peers.set_unreachable([OTHER].into());
+        pending
+    });
+    assert!(matches!(result, Err(PeerError::Unreachable(OTHER))), "{result:?}");
+}
