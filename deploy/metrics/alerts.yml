@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
       - alert: RaftsmanBrokerDemoted
-        expr: max by (broker, cause) (raftsman_broker_demoted{cause!="maintenance"}) > 0
+        expr: label_replace(max by (broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -1,6 +1,6 @@
 //! What the nodes' logs say, at the default level, when a node is killed and comes back.
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until, wait_until_some};
 
 #[test]
 fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
@@ -9,7 +9,7 @@ fn the_logs_tell_the_story_of_a_killed_active_controller_in_few_lines() {
     let tools = cluster.tools();
     tools.create_topic("orders", 30, 3);
     tools.wait_until_in_sync("orders", 3);
-    let victim = tools.active_controller().expect("a controller is active");
+    let victim = wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok());
     let before: Vec<usize> = cluster.nodes.iter().map(|node| node.output().lines().count()).collect();
 
     cluster.kill_and_wait_until_missed(victim, "orders");

@@ -228,8 +228,11 @@ fn check_expression(expression: &str, series: &Series) {
         let labels = series.get(metric).unwrap_or_else(|| panic!("no node has {metric}, in {expression}"));
         known.extend(labels.iter().map(String::as_str));
     }
-    let selected =
-        code.split(['{', ',']).skip(1).filter_map(|part| part.split_once('=')).map(|(label, _)| label.trim());
+    let selected = code
+        .split(['{', ','])
+        .skip(1)
+        .filter_map(|part| part.split_once('='))
+        .map(|(label, _)| label.trim_matches([' ', '!']));
     let grouped =
         code.split("by (").skip(1).filter_map(|part| part.split_once(')')).flat_map(|(labels, _)| labels.split(", "));
     for label in selected.chain(grouped) {

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, Tools, WAIT_TIMEOUT, http, require, wait_until};
+use raftsman_testkit::{
+    ClusterOptions, Need, ProcessCluster, Tools, WAIT_TIMEOUT, http, require, wait_until, wait_until_some,
+};
 use rustix::process::Signal;
 
 use super::repairs::{BACKUP, copy, restart_all};
@@ -186,7 +188,7 @@ fn nothing_expires_on_an_active_controller_whose_clock_jumps() {
     let settings = [EAGER, ("offsets.retention.check.interval.ms", "50"), ("offsets.topic.num.partitions", "3")];
     let cluster = ProcessCluster::start(&ClusterOptions { has_clocks: true, ..ClusterOptions::new(3, &settings) });
     let tools = cluster.tools();
-    let active = tools.active_controller().unwrap();
+    let active = wait_until_some("an active controller", WAIT_TIMEOUT, || tools.active_controller().ok());
     create_topic(&cluster, &format!("{active}:{}", active % 3 + 1));
     produce(&cluster, "a");
     // These groups have three different coordinators.

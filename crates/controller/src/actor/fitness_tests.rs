@@ -135,6 +135,33 @@ fn the_broker_with_the_fault_is_demoted() {
 }
 
 #[test]
+fn a_coordinator_leaves_a_broker_that_is_cut_off_from_another_leader() {
+    // At level 5, broker 2 is demoted and leads nothing.
+    for (level, broken, coordinator) in [(4, &[(1, 2)][..], 3), (4, &[(2, 1)], 3), (5, &[(1, 2), (2, 1)], 1)] {
+        let mut bench = cluster(2, level);
+        let names = ["__transaction_state", "plain"];
+        for name in names {
+            ask(&mut bench, |bench| create_on(bench, name, &[1, 3]));
+        }
+        run(&mut bench, 3000, Faults { broken, ..Faults::default() });
+        ask(&mut bench, |_| Request::RebalanceLeaders);
+        assert_eq!(names.map(|name| state(&bench, name).0), [coordinator, 1], "{broken:?}");
+    }
+}
+
+#[test]
+fn only_prompt_relapses_of_an_unreachable_broker_extend_its_quiet_period_beyond_30_s() {
+    let mut bench = cluster(2, 5);
+    for (healthy_s, quiet_s) in [(0, 10), (3, 20), (12, 30), (12, 60), (3, 120), (25, 30), (3, 30)] {
+        run(&mut bench, healthy_s * 1000, Faults::default());
+        run(&mut bench, 1200, Faults { broken: &[(1, 2), (3, 2)], ..Faults::default() });
+        assert_eq!(u64::from(bench.log.demotions[&BrokerId(2)].quiet_period_ms), quiet_s * 1000);
+        run(&mut bench, (quiet_s + 2) * 1000, Faults::default());
+        assert_eq!(demotions(&bench), []);
+    }
+}
+
+#[test]
 fn the_first_report_waits_for_links_that_are_about_to_be_reported() {
     let mut bench = cluster(2, 5);
     run(&mut bench, 1000, Faults { broken: &[(2, 3)], connecting: &[(2, 1)], ..Faults::default() });
@@ -177,6 +204,16 @@ fn a_controller_that_loses_most_brokers_transfers_before_it_fences() {
     let mut bench = with_standbys();
     run(&mut bench, 1000, Faults { silent: &[2], ..Faults::default() });
     assert_eq!(reactions(&bench), (0, 1), "a minority is fenced without delay");
+    for (silent, transfers) in [([2], 0), ([2], 0), ([3], 1), ([3], 1)] {
+        run(&mut bench, 1200, Faults { silent: &silent, ..Faults::default() });
+        run(&mut bench, 6000, Faults::default());
+        assert_eq!(reactions(&bench), (transfers, 0), "most brokers are lost in turn");
+    }
+
+    let mut bench = with_standbys();
+    run(&mut bench, 3000, Faults { silent: &[2], ..Faults::default() });
+    run(&mut bench, 3000, Faults { silent: &[2, 3], ..Faults::default() });
+    assert_eq!(reactions(&bench), (1, 1), "the second broker makes a majority, and broker 1 still reaches it");
 
     let all = Faults { silent: &[1, 2, 3], ..Faults::default() };
     let mut bench = with_standbys();

@@ -2,24 +2,28 @@
 //!
 //! Raft's connections go outwards and heartbeats come inwards, so a controller that nobody reaches can stay active.
 //!
-//! - If most brokers go silent together, the controller transfers its leadership before it fences them. Its successor
-//!   has never heard them, and fences them if they stay silent.
+//! - If most brokers are silent or fenced, the controller transfers its leadership before it fences more. Its
+//!   successor has never heard them, and fences them if they stay silent.
 //! - It does not fence them while the remaining brokers still reach them. Their leaders keep serving through follower
 //!   confirmation. This covers a controller without a successor.
 //! - A controller that has fenced several brokers and hears no other node transfers too. Its successor has fenced none,
 //!   so the transfers end.
+//! - So does a controller that has lost and regained most brokers one after the other, as with packet loss.
+//! - While it `misses_brokers`, `service/survey` asks the standbys whether those brokers reach them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{BrokerId, MonotonicTime};
+use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime};
 
 use super::{Conditions, Expiry, HEARTBEAT_INTERVAL};
 use crate::decide::BrokerReference;
 
 /// A transfer that had no effect is repeated after this many session timeouts.
 const RETRY_SESSIONS: u32 = 5;
+/// For how many session timeouts the return of a fenced broker counts against this controller.
+const RETURN_SESSIONS: u32 = 30;
 
 /// The state of one activation of a controller.
 #[derive(Debug)]
@@ -33,6 +37,8 @@ pub struct Isolation {
     lost: BTreeSet<BrokerId>,
     /// The brokers whose sessions have expired, but that are not fenced yet.
     postponed: BTreeMap<BrokerReference, Expiry>,
+    /// The brokers that this controller has heard and then fenced on their own, and when each was heard again.
+    interrupted: BTreeMap<BrokerId, (BrokerEpoch, Option<MonotonicTime>)>,
     transferred_at: Option<MonotonicTime>,
     /// When most brokers were last silent although another broker reached them.
     isolated_at: Option<MonotonicTime>,
@@ -48,6 +54,7 @@ impl Isolation {
             last_contact: now,
             lost: BTreeSet::new(),
             postponed: BTreeMap::new(),
+            interrupted: BTreeMap::new(),
             transferred_at: None,
             isolated_at: None,
             checked_at: now,
@@ -60,6 +67,11 @@ impl Isolation {
         }
         self.heard.insert(sender.broker, now);
         self.postponed.remove(&sender);
+        if let Some((_, returned_at)) =
+            self.interrupted.get_mut(&sender.broker).filter(|it| it.0 == sender.broker_epoch)
+        {
+            returned_at.get_or_insert(now);
+        }
         if sender.broker != self.node_id {
             self.last_contact = now;
             self.lost.clear();
@@ -78,20 +90,28 @@ impl Isolation {
             return true;
         }
         self.lost.insert(broker.broker);
-        let is_doubtful = expiry != Expiry::ConnectionRefused && is_majority(image, |id| self.has_gone_silent(now, id));
+        let is_doubtful = expiry != Expiry::ConnectionRefused
+            && self.has_gone_silent(now, broker.broker)
+            && is_majority(image, |id| self.has_gone_silent(now, id));
         if is_doubtful {
             self.postponed.insert(broker, expiry);
+        } else if self.heard.contains_key(&broker.broker) {
+            self.interrupted.insert(broker.broker, (broker.broker_epoch, None));
         }
         !is_doubtful
     }
 
     /// Returns whether to transfer the leadership now. Call it only if there is another controller.
     pub fn begin_transfer(&mut self, now: MonotonicTime) -> bool {
+        let returns = self.interrupted.values().filter_map(|(_, returned_at)| *returned_at);
+        let returns = returns.filter(|at| now.since(*at) < RETURN_SESSIONS * self.session_timeout).count();
+        let is_lossy = returns > 1 && 2 * returns > self.heard.len();
         let is_alone = self.lost.len() > 1 && now.since(self.last_contact) >= 2 * self.session_timeout;
-        let is_due = (is_alone || !self.postponed.is_empty())
+        let is_due = (is_alone || is_lossy || !self.postponed.is_empty())
             && self.transferred_at.is_none_or(|at| now.since(at) >= RETRY_SESSIONS * self.session_timeout);
         if is_due {
             self.transferred_at = Some(now);
+            self.interrupted.clear();
         }
         is_due
     }
@@ -110,7 +130,7 @@ impl Isolation {
         let (silent, witnesses): (Vec<_>, Vec<_>) =
             self.heard.keys().copied().partition(|id| self.has_gone_silent(now, *id));
         let is_running = |id| silent.contains(&id) && witnesses.iter().any(|from| conditions.reaches(*from, id));
-        if is_majority(image, is_running) {
+        if is_majority(image, |id| silent.contains(&id)) {
             self.isolated_at = Some(now);
         }
         // After the repair, the brokers do not all reconnect at the same moment.
@@ -127,8 +147,13 @@ impl Isolation {
     }
 }
 
-/// Whether more than half of the unfenced brokers match.
+/// Whether more than half of the registered brokers are fenced or match.
 fn is_majority(image: &MetadataImage, matches: impl Fn(BrokerId) -> bool) -> bool {
-    let active = || image.brokers.keys().filter(|id| image.is_active(**id));
-    2 * active().filter(|id| matches(**id)).count() > active().count()
+    2 * image.brokers.keys().filter(|id| !image.is_active(**id) || matches(**id)).count() > image.brokers.len()
+}
+
+/// Whether so many brokers are fenced that partitions may be unwritable: several, or all that are on other nodes.
+pub fn misses_brokers(image: &MetadataImage, controller: BrokerId) -> bool {
+    let (active, fenced): (Vec<_>, Vec<BrokerId>) = image.brokers.keys().partition(|id| image.is_active(**id));
+    fenced.len() > 1 || active.iter().all(|id| *id == controller)
 }

@@ -24,7 +24,7 @@ use std::time::Duration;
 pub use conditions::Conditions;
 pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
-pub use isolation::Isolation;
+pub use isolation::{Isolation, misses_brokers};
 pub use sessions::{BrokerPosition, Sessions};
 
 /// Returns the connect timeout of a probe, which checks whether a broker is down. Probes need a timeout because

@@ -25,6 +25,18 @@ impl Quorum {
         self.describe_other_voters(false, TIMEOUT).await.into_iter().filter_map(clock).collect_map()
     }
 
+    pub fn note_caller(&self, broker: BrokerId) {
+        self.callers.note(broker);
+    }
+
+    /// Returns the brokers that have recently contacted another voter, but not this controller.
+    pub async fn stranded_brokers(&self) -> Vec<BrokerId> {
+        let members = self.describe_other_voters(false, TIMEOUT).await;
+        let own = self.callers.recent();
+        let elsewhere = members.into_iter().filter_map(|(_, member)| member).flat_map(|member| member.recent_brokers);
+        elsewhere.map(BrokerId).filter(|id| !own.contains(id)).collect()
+    }
+
     /// Has the other voters contact each other. Returns, for each one that responds, the voters that it cannot reach.
     pub async fn probe_links(&self) -> BTreeMap<BrokerId, Vec<i32>> {
         let members = self.describe_other_voters(true, 2 * self.with_distance(TIMEOUT)).await;

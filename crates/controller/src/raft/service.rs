@@ -77,6 +77,7 @@ impl RaftService {
             unreachable_voters: Vec::new(),
             listed_voters: listed.into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
+            recent_brokers: quorum.callers.recent().iter().map(|id| id.0).collect(),
             first_users: match quorum.feed.image().cluster_id {
                 None => raftsman_rpc::users_to_pb(&quorum.initial_users),
                 Some(_) => Vec::new(),

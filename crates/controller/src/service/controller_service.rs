@@ -78,7 +78,9 @@ impl ControllerService {
 
     fn check(&self, sender: Option<&pb::Sender>) -> Result<(), Status> {
         let sender = convert::sender(sender).map_err(|e| reply::malformed(&e))?;
-        self.check_cluster(&sender.cluster_id)
+        self.check_cluster(&sender.cluster_id)?;
+        self.quorum.note_caller(BrokerId(sender.broker_id));
+        Ok(())
     }
 
     fn check_cluster(&self, cluster_id: &str) -> Result<(), Status> {
@@ -145,6 +147,7 @@ impl controller_server::Controller for ControllerService {
                 cluster_id: String::new(),
             }));
         }
+        self.quorum.note_caller(BrokerId(sender.broker_id));
         let (decided, _) = self.decide(convert::register_broker(&request), REQUEST_TIMEOUT).await?;
         reply::register_broker(decided).map(Response::new)
     }

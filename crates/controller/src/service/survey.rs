@@ -1,16 +1,23 @@
-//! Polls the controllers for their supported features and wall clocks, and passes the results to the driver.
+//! Polls the controllers for their supported features and wall clocks, and passes the results to the driver. Also
+//! asks them for brokers that do not reach the active controller.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::driver::Input;
+use crate::heartbeat::misses_brokers;
 use crate::raft::{Quorum, QuorumState};
 
 const FEATURES_INTERVAL: Duration = Duration::from_secs(5);
 const CLOCKS_INTERVAL: Duration = Duration::from_secs(2);
+const STRANDED_INTERVAL: Duration = Duration::from_millis(500);
+/// A broker that is merely searching finds the active controller within this many polls.
+const STRANDED_POLLS: u32 = 4;
+/// Limits the elections while no voter is reached by all brokers.
+const STRANDED_BACKOFF: Duration = Duration::from_secs(30);
 
 /// Queries the controllers' features and clocks while this controller is the leader. The queries run periodically, and
 /// whenever the term or the number of members changes.
@@ -22,9 +29,27 @@ pub(crate) async fn survey_while_leading(
     let features = || async { Input::Controllers(quorum.survey_controllers().await) };
     let clocks = || async { Input::Clocks(quorum.read_clocks().await) };
     tokio::join!(
+        hand_over_for_stranded_brokers(&quorum, states.clone()),
         repeat(states.clone(), &inputs, FEATURES_INTERVAL, features),
         repeat(states, &inputs, CLOCKS_INTERVAL, clocks)
     );
+}
+
+/// Transfers the leadership while this controller misses brokers, and one of them keeps asking a standby for it. This
+/// covers brokers that are fenced or have never registered, whose sessions cannot expire.
+async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Receiver<QuorumState>) {
+    let (mut polls, mut term) = (0, None);
+    while states.wait_for(|state| state.leads_in_term.is_some() && state.members.len() > 1).await.is_ok() {
+        let is_same_term = std::mem::replace(&mut term, states.borrow().leads_in_term) == term;
+        let is_stranded = is_same_term
+            && misses_brokers(&quorum.feed().image(), quorum.node_id())
+            && quorum.stranded_brokers().await.iter().any(|id| !quorum.feed().image().is_active(*id));
+        polls = if is_stranded { polls + 1 } else { 0 };
+        if polls >= STRANDED_POLLS {
+            quorum.transfer_leadership();
+        }
+        sleep(if polls >= STRANDED_POLLS { STRANDED_BACKOFF } else { STRANDED_INTERVAL }).await;
+    }
 }
 
 async fn repeat<F: Future<Output = Input>>(

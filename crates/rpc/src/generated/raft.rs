@@ -307,6 +307,9 @@ pub struct Member {
     /// Absent from release 0.2.0 and earlier.
     #[prost(message, optional, tag = "11")]
     pub log: ::core::option::Option<LogReport>,
+    /// The brokers that have just sent it a request, for example in search of the active controller.
+    #[prost(int32, repeated, tag = "20")]
+    pub recent_brokers: ::prost::alloc::vec::Vec<i32>,
     /// The node.ids of the voters that it has just failed to reach. Only set if the request has `probes_voters`.
     #[prost(int32, repeated, tag = "41")]
     pub unreachable_voters: ::prost::alloc::vec::Vec<i32>,

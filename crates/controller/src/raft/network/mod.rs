@@ -1,7 +1,8 @@
 //! Sends Raft's messages to other controllers. `peers` caches the connections, `address_book` holds the members'
-//! addresses, and `contacts` tracks when each member last responded.
+//! addresses, and `contacts` tracks when each member last responded. `callers` does the same for brokers' requests.
 
 pub(super) mod address_book;
+pub(super) mod callers;
 pub(super) mod contacts;
 pub(super) mod peers;
 pub(super) mod snapshot_receiver;

@@ -42,6 +42,7 @@ use self::verification::Verification;
 use crate::config::{ControllerConfig, RaftTimings};
 use crate::raft::network::Transport;
 use crate::raft::network::address_book::AddressBook;
+use crate::raft::network::callers::Callers;
 use crate::raft::network::contacts::Contacts;
 use crate::raft::network::peers::Peers;
 use crate::raft::storage::Storage;
@@ -77,6 +78,7 @@ pub(crate) struct Quorum {
     pub(super) peers: Arc<Peers>,
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
+    pub(super) callers: Callers,
     pub(super) catch_up: CatchUp,
     pub(super) verification: Verification,
     acknowledgements: Arc<Acknowledgements>,
@@ -190,6 +192,7 @@ impl Quorum {
             peers,
             feed: storage.feed,
             contacts,
+            callers: Callers::default(),
             catch_up: CatchUp::new(),
             verification: Verification::new(is_new),
             acknowledgements,

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_rpc::controller as pb;
 use raftsman_types::BrokerId;
 
 use crate::quorum::brokers::register;
@@ -82,4 +83,23 @@ async fn a_leader_without_a_majority_lets_the_connected_majority_elect() {
     let is_new = |id: BrokerId| id != nodes[old].id;
     nodes[bridge].until("led by another", |h| h.active_controller.is_some_and(is_new)).await;
     register(&mut nodes[mesh.quorum.active().await].client().await, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_leadership_moves_if_the_only_broker_reaches_only_a_standby() {
+    let quorum = Quorum::long_timeout(3).all_started().await;
+    let old = quorum.active().await;
+    let mut standby = quorum.nodes[(old + 1) % 3].client().await;
+    let searching = async {
+        loop {
+            let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 7, broker_epoch: 1 });
+            // Only the attempt matters.
+            let _ = standby.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender }).await;
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    };
+    tokio::select! {
+        () = searching => {}
+        _ = quorum.nodes[old].until("replaced", |h| h.active_controller.is_some_and(|id| id != h.node_id)) => {}
+    }
 }
