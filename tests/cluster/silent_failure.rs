@@ -8,14 +8,14 @@ use rustix::process::Signal;
 
 async fn consumer(node: &ProcessNode, software: &'static str) -> Connection {
     let (host, port) = (node.client_address.ip().to_string(), node.client_address.port());
-    let connection = Connection::open(&host, port, &ClientOptions::default()).await.unwrap();
+    let connection = Connection::open(&host, port, &ClientOptions::default()).await.expect("the broker listens");
     let request = ApiVersionsRequest {
         client_software_name: software.into(),
         client_software_version: "2.11.0".into(),
         ..Default::default()
     };
-    connection.request(&request, 3).await.unwrap();
-    connection.request(&FetchRequest::default(), 12).await.unwrap();
+    connection.request(&request, 3).await.expect("the connection works");
+    connection.request(&FetchRequest::default(), 12).await.expect("the connection works");
     connection
 }
 

@@ -18,7 +18,7 @@ fn leads(cluster: &ProcessCluster, node: i32) -> bool {
 
 #[track_caller]
 fn assert_rejected(cluster: &ProcessCluster, node: i32, cause: &str) {
-    let error = cluster.tools().run("maintenance", &["start", &node.to_string()]).unwrap_err();
+    let error = cluster.tools().run("maintenance", &["start", &node.to_string()]).expect_err("it is refused");
     assert!(error.contains(cause), "{error}");
 }
 

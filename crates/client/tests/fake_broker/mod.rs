@@ -167,7 +167,7 @@ fn reply<M: Message>(header: &RequestHeader, response: &M) -> Frame {
 
 fn api_versions() -> ApiVersionsResponse {
     let served = [
-        (ApiVersionsRequest::KEY, 3),
+        (ApiVersionsRequest::KEY, 5),
         (MetadataRequest::KEY, 12),
         (InitProducerIdRequest::KEY, 5),
         (ProduceRequest::KEY, 12),

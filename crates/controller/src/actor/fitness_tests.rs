@@ -96,6 +96,7 @@ fn every_partition_stays_writable_while_any_link_works() {
         ask(&mut bench, |bench| create_on(bench, "new", &[3, 2, 1]));
         for _ in 0..4 {
             rejoin(&mut bench, &broken);
+            ask(&mut bench, |_| Request::RebalanceLeaders);
             run(&mut bench, 1000, faults);
         }
         let case = format!("{broken:?}, minimum {min_isr}, level {level}");

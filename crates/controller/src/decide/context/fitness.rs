@@ -74,7 +74,7 @@ impl Fitness {
         }
     }
 
-    /// Whether a replica may take the leadership from a leader that could keep it.
+    /// Whether the automatic rebalance may move the leadership to a replica.
     pub(in crate::decide) fn may_prefer(
         &self,
         image: &MetadataImage,

@@ -135,7 +135,9 @@ impl Election<'_> {
         let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
         let image = self.draft.image();
         let fitness = self.context.reports.fitness();
-        let wanted_leader = wanted.leader.filter(|id| fitness.may_prefer(image, topic, before, *id));
+        // A broker can be in sync a heartbeat before its links are confirmed, and a requested election must not fail then.
+        let is_clear = |id| fitness.obstacles(image, topic, before, id).confirmed() == Default::default();
+        let wanted_leader = wanted.leader.filter(|id| !image.avoids_leading(*id) && is_clear(*id));
         let preferred = wanted_leader.into_iter().chain(before.leader).find(is_candidate);
         preferred.or_else(|| self.fittest(topic, before, is_candidate))
     }
