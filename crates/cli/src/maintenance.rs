@@ -21,7 +21,7 @@ const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
 pub struct Arguments {
     #[command(flatten)]
     target: ClusterArguments,
-    /// How long to wait, in milliseconds. A maintenance that has started continues after a timeout.
+    /// How long to wait, in milliseconds, beyond 3 s for the checks. A started maintenance continues after a timeout.
     #[arg(long, default_value_t = 120_000, value_name = "MS", global = true)]
     timeout_ms: u64,
     #[command(subcommand)]
@@ -54,7 +54,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
                 Action::Stop { .. } => stop(&client, node).await,
             }
         };
-        let result = timeout(Duration::from_millis(arguments.timeout_ms), work).await;
+        let result = timeout(Duration::from_millis(arguments.timeout_ms) + CONFIRMATION_TIME, work).await;
         result.map_err(|_| timed_out(node, arguments.timeout_ms, pending.as_deref()))?
     })?;
     Ok(ExitCode::SUCCESS)

@@ -90,8 +90,8 @@ impl MetadataRecord {
             Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } => 4,
             Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
-Self::SetMaintenance { node: _, is_on: _ } => 5,
-Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
+            Self::SetMaintenance { node: _, is_on: _ } => 5,
+            Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }

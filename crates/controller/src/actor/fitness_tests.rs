@@ -192,6 +192,8 @@ fn maintenance_moves_leaderships_hides_no_fault_and_never_ends_by_itself() {
     run(&mut bench, 40_000, Faults::default());
     assert_eq!((demotions(&bench), state(&bench, "b").0), (vec![], 3));
     assert!(MetadataImage::from_snapshot(bench.log.version, bench.log.to_records()).is_in_maintenance(BrokerId(2)));
+    run(&mut bench, 3000, Faults { broken: &[(2, 3), (3, 2)], ..Faults::default() });
+    assert_eq!(demotions(&bench), [(2, "unreachable")], "the other end of the link keeps its leaderships");
 }
 
 #[test]

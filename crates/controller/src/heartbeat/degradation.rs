@@ -379,7 +379,7 @@ fn most_broken(image: &MetadataImage, fitness: &Fitness) -> Option<BrokerId> {
     }
     let controller = image.controller.map(|(id, _)| id);
     let worst = counts.into_iter().max_by_key(|&(id, (outgoing, incoming))| {
-        (outgoing + incoming, image.is_demoted(id), incoming, Some(id) != controller)
+        (outgoing + incoming, image.is_demoted(id), image.is_in_maintenance(id), incoming, Some(id) != controller)
     });
     worst.map(|(id, _)| id)
 }

@@ -29,11 +29,13 @@ impl Quorum {
         self.callers.note(broker);
     }
 
-    /// Returns the brokers that have recently contacted another voter, but not this controller.
+    /// Returns the brokers that have recently contacted a voter that could lead, but not this controller.
     pub async fn stranded_brokers(&self) -> Vec<BrokerId> {
         let members = self.describe_other_voters(false, TIMEOUT).await;
         let own = self.callers.recent();
-        let elsewhere = members.into_iter().filter_map(|(_, member)| member).flat_map(|member| member.recent_brokers);
+        let image = self.feed.image();
+        let candidates = members.into_iter().filter_map(|(id, member)| member.filter(|_| !image.avoids_leading(id)));
+        let elsewhere = candidates.flat_map(|member| member.recent_brokers);
         elsewhere.map(BrokerId).filter(|id| !own.contains(id)).collect()
     }
 

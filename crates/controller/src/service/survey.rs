@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::driver::Input;
 use crate::heartbeat::misses_brokers;
@@ -16,8 +16,8 @@ const CLOCKS_INTERVAL: Duration = Duration::from_secs(2);
 const STRANDED_INTERVAL: Duration = Duration::from_millis(500);
 /// A broker that is merely searching finds the active controller within this many polls.
 const STRANDED_POLLS: u32 = 4;
-/// Limits the elections while no voter is reached by all brokers.
-const STRANDED_BACKOFF: Duration = Duration::from_secs(30);
+/// The first and the longest pause between such transfers, which repeat while no voter is reached by all brokers.
+const STRANDED_BACKOFF: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(600));
 
 /// Queries the controllers' features and clocks while this controller is the leader. The queries run periodically, and
 /// whenever the term or the number of members changes.
@@ -39,16 +39,21 @@ pub(crate) async fn survey_while_leading(
 /// covers brokers that are fenced or have never registered, whose sessions cannot expire.
 async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Receiver<QuorumState>) {
     let (mut polls, mut term) = (0, None);
+    let (mut allowed_at, mut backoff) = (Instant::now(), STRANDED_BACKOFF.0);
     while states.wait_for(|state| state.leads_in_term.is_some() && state.members.len() > 1).await.is_ok() {
         let is_same_term = std::mem::replace(&mut term, states.borrow().leads_in_term) == term;
         let is_stranded = is_same_term
             && misses_brokers(&quorum.feed().image(), quorum.node_id())
             && quorum.stranded_brokers().await.iter().any(|id| !quorum.feed().image().is_active(*id));
         polls = if is_stranded { polls + 1 } else { 0 };
-        if polls >= STRANDED_POLLS {
+        if polls >= STRANDED_POLLS && Instant::now() >= allowed_at {
             quorum.transfer_leadership();
+            if allowed_at.elapsed() > STRANDED_BACKOFF.1 {
+                backoff = STRANDED_BACKOFF.0;
+            }
+            (allowed_at, backoff) = (Instant::now() + backoff, (2 * backoff).min(STRANDED_BACKOFF.1));
         }
-        sleep(if polls >= STRANDED_POLLS { STRANDED_BACKOFF } else { STRANDED_INTERVAL }).await;
+        sleep(STRANDED_INTERVAL).await;
     }
 }
 

@@ -249,9 +249,9 @@ impl Succession {
         } else if view.is_stalled {
             Some(("waiting for its disk", Fitness::Impaired))
         } else if self.unreachable_at.is_some_and(|at| now < at + REPORT_LIFETIME.max(2 * view.lease)) {
-            Some(("not reached by most brokers", Fitness::Impaired))
+            Some(("not reached by enough brokers", Fitness::Impaired))
         } else if view.is_demoted {
-            Some(("demoted", Fitness::Paused))
+            Some(("demoted or in maintenance", Fitness::Paused))
         } else {
             (self.pauses.len() >= PAUSES_FOR_HANDOVER).then_some(("short of CPU", Fitness::Healthy))
         }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_controller::{ControllerConfig, RaftMeasures, Voter};
 use raftsman_rpc::controller as pb;
 use raftsman_types::BrokerId;
 
-use crate::quorum::brokers::register;
+use crate::quorum::brokers::{register, watch};
 use crate::quorum::cluster::Quorum;
 use crate::quorum::distance::{DIRECT, FarAway};
 
@@ -19,10 +19,11 @@ struct Mesh {
 }
 
 impl Mesh {
-    async fn start(count: usize) -> Mesh {
+    async fn start(count: usize, lease_ms: u64) -> Mesh {
         let links = (0..count * count).map(|pair| ((pair / count, pair % count), (0, None))).collect();
         let mut mesh = Mesh { quorum: Quorum::of(count as i32), links };
-        (mesh.quorum.timings.election_timeout_min_ms, mesh.quorum.timings.election_timeout_max_ms) = (700, 1_000);
+        (mesh.quorum.timings.election_timeout_min_ms, mesh.quorum.timings.election_timeout_max_ms) =
+            (lease_ms / 2, lease_ms);
         mesh.connect(|_, _| true).await;
         for from in 0..count {
             let nodes = mesh.quorum.nodes.iter().enumerate();
@@ -51,30 +52,30 @@ impl Mesh {
         self.connect(|a, b| a != b && !is_cut(a, b) && !is_cut(b, a)).await;
     }
 
-    async fn term(&self, index: usize) -> u64 {
-        self.quorum.nodes[index].handle.as_ref().unwrap().metrics().measure().await.unwrap().raft.unwrap().term
+    async fn measure(&self, index: usize) -> RaftMeasures {
+        self.quorum.nodes[index].handle.as_ref().unwrap().metrics().measure().await.unwrap().raft.unwrap()
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_standby_that_loses_its_links_starts_no_election() {
-    let mut mesh = Mesh::start(3).await;
+    let mut mesh = Mesh::start(3, 1_000).await;
     let active = mesh.quorum.until_whole().await;
-    let (standby, term) = ((active + 1) % 3, mesh.term(active).await);
+    let (standby, term) = ((active + 1) % 3, mesh.measure(active).await.term);
     for is_isolated in [false, true] {
         mesh.cut(|a, b| a == standby && (is_isolated || b == active)).await;
         mesh.quorum.nodes[standby].until("without a leader", |h| h.active_controller.is_none()).await;
         // The standby's election timeout has expired. Give it time to act.
         tokio::time::sleep(Duration::from_millis(300)).await;
         mesh.connect(|_, _| true).await;
-        assert_eq!((mesh.quorum.until_whole().await, mesh.term(standby).await), (active, term));
+        assert_eq!((mesh.quorum.until_whole().await, mesh.measure(standby).await.term), (active, term));
     }
 }
 
 /// The leader reaches one follower, whose vote the others need. Its heartbeats would renew that follower's lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_without_a_majority_lets_the_connected_majority_elect() {
-    let mut mesh = Mesh::start(5).await;
+    let mut mesh = Mesh::start(5, 1_000).await;
     let old = mesh.quorum.until_whole().await;
     let (bridge, dead) = ((old + 1) % 5, (old + 2) % 5);
     mesh.cut(|a, b| a == dead || (a == old && b != bridge)).await;
@@ -102,4 +103,26 @@ async fn the_leadership_moves_if_the_only_broker_reaches_only_a_standby() {
         () = searching => {}
         _ = quorum.nodes[old].until("replaced", |h| h.active_controller.is_some_and(|id| id != h.node_id)) => {}
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_outcome_of_a_truncated_proposal_is_unknown() {
+    let mut mesh = Mesh::start(3, 10_000).await;
+    let old = mesh.quorum.until_whole().await;
+    let (old_id, mut client) = (mesh.quorum.nodes[old].id, mesh.quorum.nodes[old].client().await);
+    // No other entry may be in flight, or the request would only be queued.
+    watch(&mut client, |image| image.controllers.len() == 3).await;
+    let broker_epoch = register(&mut client, 1).await;
+    mesh.cut(|a, _| a == old).await;
+    mesh.quorum.nodes[(old + 1) % 3]
+        .until("led by another", |h| h.active_controller.is_some_and(|id| id != old_id))
+        .await;
+    let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 1, broker_epoch });
+    let (reply, ()) = tokio::join!(client.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender }), async {
+        while mesh.measure(old).await.last_index == mesh.measure(old).await.committed_index {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        mesh.connect(|_, _| true).await;
+    });
+    assert_eq!(reply.unwrap_err().code(), tonic::Code::Aborted);
 }
