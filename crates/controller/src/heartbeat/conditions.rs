@@ -50,7 +50,7 @@ impl Conditions {
         self.evaluate_at = now + HEARTBEAT_INTERVAL / 2;
         self.reports.retain(|id, report| is_serving(image, *id, report.epoch));
         self.update_suspicions(now, image);
-        Some(self.fitness(image))
+        Some(self.fitness(now, image))
     }
 
     /// Whether the last heartbeat of broker `from` reported a working connection to broker `to`.
@@ -67,7 +67,7 @@ impl Conditions {
         self.suspected = reported.map(|link| (link, self.suspected.get(&link).copied().unwrap_or(now))).collect_map();
     }
 
-    fn fitness(&self, image: &MetadataImage) -> Fitness {
+    fn fitness(&self, now: MonotonicTime, image: &MetadataImage) -> Fitness {
         let mut fitness = Fitness::default();
         let active = Vec::from_iter(image.brokers.values().filter(|broker| image.is_active(broker.id)));
         for (id, Report { condition, .. }) in &self.reports {
@@ -81,6 +81,11 @@ impl Conditions {
         for (link, since) in &self.suspected {
             let is_alive = |id| self.reports.get(&id).is_some_and(|it| it.at > *since && Some(it.at) >= gathered_at);
             fitness.broken.extend((is_alive(link.from) && is_alive(link.to)).then_some(*link));
+        }
+        // The links of one fault take effect together, because a part of them may suggest the wrong leader.
+        let is_gathering = self.suspected.values().all(|since| now < *since + MAX_GATHERING_TIME);
+        if is_gathering && fitness.broken.len() < self.suspected.len() {
+            fitness.broken.clear();
         }
         // A recorded link stays broken until it is known to work, also after a controller failover.
         let is_open =

@@ -27,6 +27,11 @@ impl Obstacles {
     pub fn confirmed(self) -> Obstacles {
         Obstacles { unconfirmed_followers: 0, ..self }
     }
+
+    /// Counts those links as broken instead. Reports of broken links do not all arrive at the same time.
+    pub fn at_worst(self) -> Obstacles {
+        Obstacles { cut_off_followers: self.cut_off_followers.max(self.unconfirmed_followers), ..self.confirmed() }
+    }
 }
 
 impl Fitness {
