@@ -102,7 +102,7 @@ pub enum Fault {
     RollingRestart,
     /// Each node in turn is stopped and changed from this release to the tested program.
     Upgrade(&'static str),
-    /// A rolling upgrade from this release and the way back, with either version as the active controller.
+    /// A rolling upgrade from this release and a rollback, with either version as the active controller.
     Rollback(&'static str),
     /// A node's disk has a fault for a while.
     Disk(Disk, Target),
