@@ -122,6 +122,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Retention and compaction are suspended ({{ $labels.cause }}), so disks fill up: raftsman health says what to do"
+      - alert: RaftsmanCompactionFails
+        expr: raftsman_log_cleaner_uncleanable_partitions > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions: check its disk space and its log"
+      - alert: RaftsmanCompactionBacklogGrows
+        expr: min_over_time(raftsman_log_cleaner_backlog_bytes[1h]) > max_over_time(raftsman_log_cleaner_backlog_bytes[1h] offset 2h)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Compaction on {{ $labels.instance }} is falling behind: check log.cleaner.threads and log.cleaner.io.max.bytes.per.second"
       - alert: RaftsmanRecordsUnrecoverable
         expr: raftsman_corrupt_ranges{state="unrecoverable"} > 0
         labels: {severity: critical}
@@ -167,6 +179,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An open transaction keeps {{ $labels.topic }}-{{ $labels.partition }} from being copied: see kafka-transactions find-hanging"
+      - alert: RaftsmanClientBudgetFills
+        expr: raftsman_memory_budget_used_bytes{budget=~"producer_ids|transactional_ids|groups|offsets"} / raftsman_memory_budget_bytes > 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.budget }} budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: raftsman health names the client"
+      - alert: RaftsmanClientBudgetRejects
+        expr: increase(raftsman_memory_budget_rejections_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects new {{ $labels.budget }}: raftsman health names the client and the setting"
+      - alert: RaftsmanPartitionBudgetFills
+        expr: raftsman_partition_budget_used_bytes / raftsman_partition_budget_bytes > 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
       - alert: RaftsmanFilesRunOut
         expr: process_open_fds{job="raftsman"} / process_max_fds > 0.9
         for: 5m

@@ -25,6 +25,9 @@ pub struct ControllerMeasures {
     pub raft: Option<RaftMeasures>,
     pub cluster: ClusterMeasures,
     pub unclean_elections: u64,
+    /// The used part of this node's `partitions.max.bytes`.
+    pub partition_bytes: u64,
+    pub partition_budget: Option<u64>,
 }
 
 /// Cluster-wide broker, topic and partition metrics, computed from the metadata image.
@@ -64,11 +67,13 @@ impl ControllerMetrics {
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;
         let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.measure()).await.ok().flatten();
-        let cluster = ClusterMeasures::of(&quorum.feed().image());
+        let image = quorum.feed().image();
         Some(ControllerMeasures {
             health: self.health.borrow().clone(),
             raft,
-            cluster,
+            cluster: ClusterMeasures::of(&image),
+            partition_bytes: image.partition_bytes(quorum.node_id()),
+            partition_budget: image.partition_budget(quorum.node_id(), quorum.limits),
             unclean_elections: quorum.unclean_elections.get(),
         })
     }

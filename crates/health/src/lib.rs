@@ -3,6 +3,7 @@
 //! `report` holds the results and prints them, `findings` evaluates them, and each other module runs one check.
 //! Scripts parse the report: lines keep their form, and new ones avoid the words of the old ones.
 
+mod budgets;
 mod deletion;
 mod demotions;
 mod directories;
@@ -10,6 +11,7 @@ mod findings;
 mod integrity;
 mod leaders;
 mod links;
+mod metadata_level;
 mod nodes;
 mod quorum;
 mod report;
@@ -83,7 +85,7 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, bootstrap_servers.split(',').collect(), &quorum).await, quorum)
     };
-    let (integrity, deletion, links, directories, leaders, (mut nodes, quorum), min_in_sync, unchecked) = tokio::join!(
+    let (integrity, deletion, links, directories, leaders, (mut nodes, quorum), min_in_sync, level) = tokio::join!(
         integrity::ask(server, client, &view.cluster, deadline, flags),
         deletion::ask(server, deadline, flags),
         links::ask(server, deadline),
@@ -91,9 +93,9 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         leaders::ask(client, &view.topics, deadline),
         membership,
         leaders::min_in_sync(client, &view.topics, deadline),
-        demotions::ask_unchecked_links(server, &view.cluster, deadline, flags),
+        metadata_level::ask(server, deadline, flags),
     );
-    nodes.warnings.extend(unchecked);
+    nodes.warnings.extend(level);
     // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
     let first = Report { is_stale: false, ..Report::of(&view.cluster, &view.topics) };
     let is_quorum_silent = matches!(quorum, Quorum::Silent(_));

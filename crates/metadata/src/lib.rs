@@ -37,6 +37,7 @@ pub use image::{BrokenLink, BrokerCondition, Demotion, DemotionCause, SlowResour
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
 pub use image::{DelegationToken, DelegationTokens, DeletedTopic, Generations, KafkaOrigin, ScramUsers, TokenDigest};
 pub use image::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, MovedOffset, SourceProperties};
+pub use image::{Footprint, NodeLimits, PartitionCounts};
 pub use image::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use link_state::{CopyFailure, LinkAction, LinkState, NoteKind};
 pub use log_report::{LogReport, LogSummary};

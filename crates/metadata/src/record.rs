@@ -7,8 +7,8 @@ use raftsman_types::{
 use crate::features::FeatureRange;
 use crate::{
     Acl, BrokenLink, BrokerRegistration, ConfigResource, DelegationToken, DeletedMirror, Demotion, Durability,
-    Generations, KafkaOrigin, Link, Mirror, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog,
-    TokenDigest,
+    Generations, KafkaOrigin, Link, Mirror, NodeLimits, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+    RemoteLog, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of `proto/metadata.proto`. New
@@ -91,6 +91,11 @@ pub enum MetadataRecord {
     SetMaintenance {
         node: BrokerId,
         is_on: bool,
+    },
+    /// A broker or controller has reported other limits than before.
+    SetNodeLimits {
+        node: BrokerId,
+        limits: NodeLimits,
     },
     /// Replaces the set of broken links between brokers.
     SetBrokenLinks(Vec<BrokenLink>),

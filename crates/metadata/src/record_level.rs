@@ -10,7 +10,7 @@
 //! | 4 | for cluster links: exclusions, promotion IDs, start positions, rewinds, `Link::moved_offsets` |
 //! | 4 | for cluster links: `Link::grown_topics`, `Mirror::may_have_diverged`, `SetDeletedMirror` |
 //! | 4 | the time of an `Activate` record |
-//! | 5 | demotions for other causes than slowness; broken links; maintenance |
+//! | 5 | demotions for other causes than slowness; broken links; maintenance; the limits of nodes |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field
@@ -21,8 +21,8 @@ use raftsman_types::{ScramCredential, ScramMechanism};
 use crate::{
     Acl, BrokenLink, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Demotion,
     DemotionCause, Durability, KafkaOrigin, Link, LinkSettings, Listener, MetadataRecord, Mirror, MirrorEnd,
-    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, RemoteLogUse, SlowResource,
-    Slowness,
+    NodeLimits, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, RemoteLogUse,
+    SlowResource, Slowness,
 };
 
 impl MetadataRecord {
@@ -87,10 +87,11 @@ impl MetadataRecord {
             | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
             Self::SetLink { name: _, link } => link.as_deref().map_or(3, link_level),
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
-            Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } => 4,
-            Self::SetGenerations { broker: _, generations: _ } => 4,
+            Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } | Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
-            Self::SetMaintenance { node: _, is_on: _ } => 5,
+            Self::SetMaintenance { node: _, is_on: _ } | Self::SetNodeLimits {
+                node: _, limits: NodeLimits { partition_bytes: _, min_replication_factor: _, max_partitions: _ },
+            } => 5,
             Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),

@@ -13,7 +13,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime}
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
     Activation, BrokerRegistration, BrokerState, ConfigResource, Demotion, EntryOutcome, MetadataEntry, MetadataImage,
-    MetadataRecord, Mirror, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
+    MetadataRecord, Mirror, NodeLimits, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RemoteLog, Settings,
+    TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -77,6 +78,7 @@ impl MetadataImage {
             MetadataRecord::SetDemotion { broker, demotion } => self.set_demotion(*broker, *demotion),
             MetadataRecord::SetMaintenance { node, is_on: true } => _ = self.maintenance.insert(*node),
             MetadataRecord::SetMaintenance { node, is_on: false } => _ = self.maintenance.remove(node),
+            MetadataRecord::SetNodeLimits { node, limits } => self.set_node_limits(*node, *limits),
             MetadataRecord::SetBrokenLinks(links) => self.recorded_broken_links = links.iter().copied().collect(),
             MetadataRecord::FenceBroker { broker, broker_epoch } => {
                 self.set_broker_state(*broker, *broker_epoch, BrokerState::Fenced);
@@ -93,15 +95,12 @@ impl MetadataImage {
                 self.create_partition(*topic_id, *partition, state)?;
             }
             MetadataRecord::ChangePartition(change) => self.change_partition(change)?,
-            MetadataRecord::SetRemoteLog { at, log } => {
-                let log = log.clone().filter(|_| self.partition(*at).is_some());
-                set(&mut self.remote_logs, *at, log);
-            }
+            MetadataRecord::SetRemoteLog { at, log } => self.set_remote_log(*at, log.clone()),
             MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at } => {
                 self.keep_topic(*topic_id, *deleted_at, *expires_at);
             }
             MetadataRecord::DropHolder { at, broker } => self.drop_holder(*at, *broker),
-            MetadataRecord::ForgetTopic { topic_id } => set(&mut self.deleted_topics, *topic_id, None),
+            MetadataRecord::ForgetTopic { topic_id } => self.forget_topic(*topic_id),
             MetadataRecord::MarkUndeleted { topic_id, partitions } => {
                 set(&mut self.undeleted, *topic_id, self.topics.contains_key(topic_id).then_some(*partitions));
             }
@@ -186,6 +185,9 @@ impl MetadataImage {
             self.generations.remove(&broker);
             self.demotions.remove(&broker);
             self.maintenance.remove(&broker);
+            if !self.has_node(broker) {
+                self.node_limits.remove(&broker);
+            }
             self.configs.remove(&ConfigResource::broker(broker));
         }
     }
@@ -194,6 +196,13 @@ impl MetadataImage {
         self.controllers.remove(&controller);
         if !self.brokers.contains_key(&controller) {
             self.maintenance.remove(&controller);
+            self.node_limits.remove(&controller);
+        }
+    }
+
+    fn set_node_limits(&mut self, node: BrokerId, limits: NodeLimits) {
+        if self.has_node(node) {
+            self.node_limits.insert(node, limits);
         }
     }
 
@@ -222,6 +231,7 @@ impl MetadataImage {
     fn delete_topic(&mut self, topic_id: TopicId) {
         if let Some(topic) = self.topics.remove(&topic_id) {
             self.topic_ids.remove(&topic.name);
+            topic.partitions.values().for_each(|state| self.partition_counts.remove(&state.replicas));
             for (partition, _) in topic.partitions.iter().filter(|(_, state)| state.is_moving()) {
                 self.moving.remove(&TopicIdPartition { topic_id, partition: *partition });
             }
@@ -244,6 +254,7 @@ impl MetadataImage {
         if !topic.partitions.contains_key(&partition) {
             check(&topic.name, partition, state)?;
             Arc::make_mut(topic).partitions.insert(partition, state.clone());
+            self.partition_counts.add(&state.replicas);
             self.moving.extend(state.is_moving().then_some(TopicIdPartition { topic_id, partition }));
         }
         Ok(())
@@ -260,8 +271,17 @@ impl MetadataImage {
         } else if before.is_moving() {
             self.moving.remove(&at);
         }
+        if before.replicas != after.replicas {
+            self.partition_counts.remove(&before.replicas);
+            self.partition_counts.add(&after.replicas);
+        }
         Arc::make_mut(topic).partitions.insert(change.partition, Arc::new(after));
         Ok(())
+    }
+
+    fn set_remote_log(&mut self, at: TopicIdPartition, log: Option<Arc<RemoteLog>>) {
+        let log = log.filter(|_| self.partition(at).is_some());
+        set(&mut self.remote_logs, at, log);
     }
 
     fn set_link(&mut self, name: &Arc<str>, link: Option<&Arc<crate::Link>>) {

@@ -92,7 +92,8 @@ impl MetadataImage {
         let links = Vec::from_iter(self.recorded_broken_links.iter().copied());
         let links = (!links.is_empty()).then_some(MetadataRecord::SetBrokenLinks(links));
         let maintenance = self.maintenance.iter().map(|id| MetadataRecord::SetMaintenance { node: *id, is_on: true });
-        let conditions = demotions.chain(maintenance).chain(links);
+        let limits = self.node_limits.iter().map(|(id, it)| MetadataRecord::SetNodeLimits { node: *id, limits: *it });
+        let conditions = demotions.chain(maintenance).chain(links).chain(limits);
         registrations.chain(conditions).chain(self.generations.iter().map(|(broker, generations)| {
             MetadataRecord::SetGenerations { broker: *broker, generations: generations.clone() }
         }))

@@ -81,7 +81,8 @@ pub use manager::moving::MoveReplicaError;
 pub use manager::verifying::{DirectoryScrub, ScrubStatus, Verified, VerifyProblem, VerifyStep};
 pub use metered_bucket::BucketTraffic;
 pub use metrics::{
-    AssignedPartitions, BucketMeasures, LedPartition, RemoteMeasures, ReplicaMeasures, ReplicaMetrics, TopicTraffic,
+    AssignedPartitions, BucketMeasures, CompactionBacklog, LedPartition, RemoteMeasures, ReplicaMeasures,
+    ReplicaMetrics, TopicTraffic,
 };
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
 pub use raftsman_log::TransactionMarker;

@@ -30,14 +30,25 @@ pub struct ReplicaMetrics {
     pub replicated_out: Counter,
     /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
+    pub compactions: Counter,
+    pub failed_compactions: Counter,
     /// The traffic counters of each topic, by name. A counter must not decrease, so an entry remains until the topic is
     /// deleted, even if the topic's last replica leaves this broker.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 
+/// A compaction that is due according to the topic's settings, whether or not it can run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CompactionBacklog {
+    pub dirty_bytes: u64,
+    /// Whether the last attempt failed, or corrupt records prevent the next one.
+    pub is_uncleanable: bool,
+}
+
 /// The current size and offsets of one replica.
 #[derive(Debug, Clone)]
 pub struct ReplicaMeasures {
+    pub compaction: Option<CompactionBacklog>,
     pub topic: Arc<str>,
     pub partition: i32,
     pub size_bytes: u64,

@@ -84,19 +84,22 @@ impl TopicSettings {
 
     /// Validates a client's records and returns them as one batch. The batch is recompressed or converted if the
     /// topic's settings or a legacy format require it.
+    ///
+    /// A timestamp may follow the majority's time (`now`) or this node's `own`. Either can be the wrong one: after a
+    /// machine has slept, the majority's time is outdated for a moment.
     pub fn validate(
         &self,
         records: &Bytes,
         accept_legacy: bool,
-        now: WallTime,
+        (now, own): (WallTime, WallTime),
         inspect: Option<Inspect<'_>>,
     ) -> Result<Bytes, AppendError> {
         let limits = ValidationLimits {
             max_message_bytes: self.log.max_message_bytes,
             max_decompressed_record_bytes: self.max_decompressed_record_bytes,
             timestamp_type: self.log.message_timestamp_type,
-            timestamp_before_max_ms: self.timestamp_before_max_ms,
-            timestamp_after_max_ms: self.timestamp_after_max_ms,
+            timestamp_before_max_ms: self.timestamp_before_max_ms.saturating_add(now.0.saturating_sub(own.0).max(0)),
+            timestamp_after_max_ms: self.timestamp_after_max_ms.saturating_add(own.0.saturating_sub(now.0).max(0)),
             require_keys: self.log.compact,
             accept_legacy,
             target_compression: self.target_compression,

@@ -34,12 +34,14 @@ impl MissingProtection {
         },
         MissingProtection {
             name: node::CREATE_TOPIC_POLICY_CLASS_NAME.name(),
-            consequence: "Java classes are not run, so every topic could be created",
+            consequence: "Java classes are not run, so every topic could be created (use \
+                          topic.min.replication.factor and topic.max.partitions instead)",
             harmless: &[],
         },
         MissingProtection {
             name: node::ALTER_CONFIG_POLICY_CLASS_NAME.name(),
-            consequence: "Java classes are not run, so every setting could be changed",
+            consequence: "Java classes are not run, so every setting could be changed (use ACLs, \
+                          topic.min.replication.factor and topic.max.partitions instead)",
             harmless: &[],
         },
         MissingProtection {

@@ -25,6 +25,7 @@ mod scrubbing;
 mod signals;
 mod stale_voters;
 mod suspended_deletion;
+mod topic_limits;
 
 use std::io::Write;
 use std::process::{Command, Stdio};

@@ -64,6 +64,7 @@ pub(super) fn start(
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
     let deletion = Deletion::open(&mut config, &broker_status, &metadata);
     let config = Arc::new(config);
+    config.budgets.configure(&config, &metadata.load());
     let endpoints = config.controller_endpoints.clone();
     let security = config.controller_security.clone();
     let session_timeout = Duration::from_millis(config.session_timeout_ms);
@@ -91,9 +92,9 @@ pub(super) fn start(
         deletion,
         share_states,
         share,
-        client_metrics: ClientMetrics::default(),
+        client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
         failover_close: Arc::default(),
-        fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
+        fetch_sessions: FetchSessions::new(config.max_fetch_sessions, config.memory.client_state()),
         blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
         config: config.clone(),
@@ -172,6 +173,7 @@ fn open_replicas(
         journal_bytes: config.journal_bytes,
         tail_cache_bytes: config.memory.recent_batches,
         deferred_bytes: config.memory.pending_appends,
+        producer_budget: config.budgets.producers.clone(),
         disk_stall_timeout: 2 * Duration::from_millis(config.session_timeout_ms),
         file: Arc::new(config.raw.clone()),
         cleaner: config.cleaner,
@@ -374,7 +376,15 @@ impl SessionObserver for Replicas {
     fn condition(&self) -> raftsman_metadata::BrokerCondition {
         let condition = self.0.replicas.condition();
         self.0.transactions.peers().set_unreachable(condition.unreachable.keys().copied().collect());
-        condition
+        raftsman_metadata::BrokerCondition { limits: self.0.config.limits, ..condition }
+    }
+
+    fn can_resume_directories(&self) -> bool {
+        self.0.replicas.can_resume_directories()
+    }
+
+    fn resume_directories(&self) -> bool {
+        self.0.replicas.resume_directories()
     }
 
     fn has_missing(&self) -> bool {
@@ -405,6 +415,7 @@ impl SessionObserver for Replicas {
 impl MetadataSubscriber for Replicas {
     fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.0.deletion.status.observe(image, || self.0.replicas.find_newer_log(image));
+        self.0.config.budgets.configure(&self.0.config, image);
         self.0.replicas.publish(delta, image);
     }
 }

@@ -127,6 +127,9 @@ pub struct BrokerConfig {
     /// The topics that have consumer lag metrics.
     pub lag_topics: NameFilter,
     pub memory: MemoryBudgets,
+    /// The budgets for client state, which the replicas and the coordinators share.
+    pub budgets: Arc<crate::budgets::ClientBudgets>,
+    pub limits: raftsman_metadata::NodeLimits,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
     /// Every key of `server.properties` as it was given, for DescribeConfigs and for keys that other modules read
@@ -202,6 +205,8 @@ impl BrokerConfig {
             lag_groups: NameFilter::default(),
             lag_topics: NameFilter::default(),
             memory: MemoryBudgets::within(None),
+            budgets: Arc::default(),
+            limits: raftsman_metadata::NodeLimits::default(),
             token_key: None,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),

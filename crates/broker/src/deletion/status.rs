@@ -70,6 +70,8 @@ struct State {
     majority: Option<(WallTime, Instant)>,
     /// Whether the controller's last clock comparison found no majority of nodes whose clocks agree.
     is_split: bool,
+    /// Whether the cluster has no other node. `majority` is then only an older reading of the own clock.
+    is_alone: bool,
     skews: Vec<ClockSkew>,
     /// The earliest time at which objects may be deleted from object storage. `None` until the storage has been checked
     /// for a second writer, such as a copy of this cluster.
@@ -121,6 +123,8 @@ impl DeletionStatus {
             let message = format!("the logs of broker {} are newer than the metadata: {evidence}", self.node_id);
             state.suspensions.raise(rand::random(), SuspensionCause::NewerLogs, &message);
         }
+        let mut nodes = image.brokers.keys().chain(image.controllers.keys()).chain([&position.activation.controller]);
+        state.is_alone = nodes.all(|id| *id == self.node_id);
         state.applied = Some((cluster_id.to_owned(), position));
         self.changed.notify_one();
     }
@@ -262,7 +266,8 @@ impl DeletionGuard for DeletionStatus {
     }
 
     fn trusted_time(&self, own: WallTime) -> WallTime {
-        self.state.read().majority_time().filter(|majority| !is_near(*majority, own)).unwrap_or(own)
+        let state = self.state.read();
+        state.majority_time().filter(|majority| !state.is_alone && !is_near(*majority, own)).unwrap_or(own)
     }
 }
 
@@ -281,7 +286,7 @@ mod tests {
 
     /// Simulates a broker start whose first metadata image has this `version` and controller `epoch`.
     fn start(directories: &[PathBuf], version: u64, epoch: u64) -> DeletionStatus {
-        let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(1), epoch)));
+        let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(2), epoch)));
         let status = DeletionStatus::load(BrokerId(1), directories);
         status.take_reply(None);
         assert!(!status.may_delete(), "before the first image");
@@ -345,6 +350,25 @@ mod tests {
             assert_eq!(status.may_delete(), may_delete, "{majority_time_ms:?}");
             assert!(majority_time_ms.is_none_or(|ms| is_near(WallTime(ms), status.trusted_time(now))));
         }
+    }
+
+    #[test]
+    fn a_single_node_follows_its_clock_immediately_after_a_sleep() {
+        let (status, later) = (start(&[], 10, 1), WallTime(WallTime::from(SystemTime::now()).0 + DAY_MS));
+        assert_ne!(status.trusted_time(later), later);
+        let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(1), 11)));
+        status.observe(&MetadataImage { version: 11, cluster_id, controller, ..MetadataImage::default() }, || None);
+        assert_eq!(status.trusted_time(later), later);
+    }
+
+    #[test]
+    fn the_copy_replaces_an_unreadable_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let (directories, file) = ([directory.path().to_owned()], directory.path().join(POSITION_FILE));
+        start(&directories, 20, 1);
+        std::fs::remove_file(&file).unwrap();
+        std::fs::create_dir(&file).unwrap();
+        assert_eq!(stored::read(directory.path()).unwrap().unwrap().position.unwrap().version, 20);
     }
 
     #[test]

@@ -15,12 +15,12 @@ use raftsman_rpc::suspensions_to_pb;
 /// whole directory is unreadable. An unreadable directory is safe to skip, because it is marked offline and its logs
 /// are not used.
 pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
+    let copy = || decode(&read_position_copy(&RealFs::new(), directory).ok()??);
     let bytes = match read_position_file(&RealFs::new(), directory) {
         Ok(Some(bytes)) => bytes,
-        Err(error) if std::fs::read_dir(directory).is_ok() => return Err(error.to_string()),
+        Err(error) if std::fs::read_dir(directory).is_ok() => return copy().map(Some).ok_or_else(|| error.to_string()),
         _ => return Ok(None),
     };
-    let copy = || decode(&read_position_copy(&RealFs::new(), directory).ok()??);
     let stored = decode(&bytes).or_else(copy);
     stored.map(Some).ok_or_else(|| format!("{} and its copy are corrupt", directory.join(POSITION_FILE).display()))
 }

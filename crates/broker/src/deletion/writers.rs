@@ -54,7 +54,7 @@ struct Checks {
     /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
     /// The broker processes whose writer markers show newer metadata than this broker has. The value is when this
-    /// broker first noticed that.
+    /// broker first noticed that while it was in contact with the controllers.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
@@ -101,7 +101,12 @@ impl GuardedBucket {
 
     pub async fn check_regularly(&self, is_in_contact: impl Fn() -> bool) {
         loop {
-            let outcome = self.check(is_in_contact()).await.and_then(|checked| checked.marked);
+            let is_current = is_in_contact();
+            if !is_current {
+                // Metadata lags for as long as the controllers are out of reach, so that time proves nothing.
+                self.checks.lock().await.ahead_since.clear();
+            }
+            let outcome = self.check(is_current).await.and_then(|checked| checked.marked);
             // Debug level is enough, because uploads and backups already log an outage of the object storage.
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
@@ -236,7 +241,9 @@ impl GuardedBucket {
                 _ if suspensions.has(SuspensionCause::NewerLogs) && !marker.is_contested => sorted.has_undecided = true,
                 WriterOrigin::Ahead if !has_own_id => {
                     let since = ahead_since.get(&marker.incarnation).copied().unwrap_or_else(Instant::now);
-                    checks.ahead_since.insert(marker.incarnation, since);
+                    if is_current || ahead_since.contains_key(&marker.incarnation) {
+                        checks.ahead_since.insert(marker.incarnation, since);
+                    }
                     // This broker's metadata lags by at most a session timeout while it is in contact with the
                     // controllers. A writer whose metadata stays newer for much longer belongs to another cluster.
                     match is_current && since.elapsed() > 2 * self.session_timeout + self.interval {
@@ -293,5 +300,74 @@ impl Bucket for GuardedBucket {
 impl fmt::Debug for GuardedBucket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.bucket.fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use raftsman_metadata::{BrokerRegistration, BrokerState};
+    use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
+
+    use super::*;
+
+    #[derive(Debug, Default)]
+    struct Keys(parking_lot::Mutex<Vec<String>>);
+
+    impl Bucket for Keys {
+        fn put<'a>(&'a self, key: &'a str, _: Vec<Bytes>) -> BucketFuture<'a, ()> {
+            self.0.lock().push(key.to_owned());
+            Box::pin(async { Ok(()) })
+        }
+
+        fn get<'a>(&'a self, _: &'a str, _: Option<Range<u64>>) -> BucketFuture<'a, Bytes> {
+            Box::pin(async { Ok(Bytes::new()) })
+        }
+
+        fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
+            self.0.lock().retain(|key| !keys.contains(key));
+            Box::pin(async { Ok(()) })
+        }
+
+        fn list<'a>(&'a self, _: &'a str) -> BucketFuture<'a, Vec<String>> {
+            Box::pin(async { Ok(self.0.lock().clone()) })
+        }
+    }
+
+    fn registration(id: BrokerId) -> Arc<BrokerRegistration> {
+        Arc::new(BrokerRegistration {
+            id,
+            broker_epoch: BrokerEpoch(1),
+            incarnation: IncarnationId::ZERO,
+            listeners: Vec::new(),
+            inter_broker_listener: "L".into(),
+            rack: None,
+            directories: vec![DirectoryId(Uuid([1; 16]))],
+            offline_directories: Vec::new(),
+            state: BrokerState::Unfenced,
+            features: Vec::new(),
+            boot_id: "".into(),
+            log_durability: Default::default(),
+            is_cordoned: false,
+        })
+    }
+
+    #[tokio::test]
+    async fn time_without_a_controller_does_not_make_a_restarted_broker_a_second_writer() {
+        let [me, restarted] = [1, 2].map(BrokerId);
+        let brokers = [me, restarted].map(|id| (id, registration(id))).into_iter().collect();
+        let image = Arc::new(MetadataImage { version: 5, controller: Some((me, 1)), brokers, ..Default::default() });
+        let broker = Arc::new(BrokerStatus::new(me, IncarnationId::ZERO, Some("c".into())));
+        let (remote, metadata) = (RemoteConfig::new(Arc::<Keys>::default()), MetadataCache::new(image.clone()));
+        let config = BrokerConfig { session_timeout_ms: 600_000, ..BrokerConfig::default() };
+        let guarded = GuardedBucket::new(&config, &remote, &Arc::default(), &broker, &metadata);
+        let mut marker = guarded.next_marker(&image).unwrap();
+        (marker.broker, marker.incarnation, marker.position.version) = (restarted, IncarnationId(Uuid([2; 16])), 9);
+        remote.bucket.put(&marker.key("c"), Vec::new()).await.unwrap();
+        for is_in_contact in [false, true, false] {
+            assert!(guarded.check_regularly(|| is_in_contact).now_or_never().is_none());
+            assert!(!guarded.check(false).await.unwrap().is_sole_writer, "no object is deleted meanwhile");
+            assert_eq!(guarded.checks.lock().await.ahead_since.len(), usize::from(is_in_contact));
+        }
     }
 }

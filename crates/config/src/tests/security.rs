@@ -126,6 +126,11 @@ fn settings_that_promise_protection_end_the_start() {
         let error = load(line, &[], &[]).unwrap_err().to_string();
         assert!(error.contains(line.split_once('=').unwrap().0) && error.contains("remove"), "{error}");
     }
+    let error = load("create.topic.policy.class.name=Policy", &[], &[]).unwrap_err().to_string();
+    assert!(error.contains("topic.min.replication.factor and topic.max.partitions"), "{error}");
+    for line in ["topic.min.replication.factor=two", "topic.max.partitions=0"] {
+        assert!(load(line, &[], &[]).is_err(), "{line}");
+    }
     load("authorizer.class.name=\nssl.client.auth=none\nallow.everyone.if.no.acl.found=true", &[], &[]).unwrap();
 }
 

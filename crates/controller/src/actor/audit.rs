@@ -127,6 +127,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::RegisterBroker(_)
         | MetadataRecord::SetGenerations { .. }
         | MetadataRecord::SetDemotion { .. }
+        | MetadataRecord::SetNodeLimits { .. }
         | MetadataRecord::SetBrokenLinks(_)
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }

@@ -1,5 +1,7 @@
 //! Turns queued requests into metadata log entries, and schedules the follow-up work of each decision.
 
+use std::time::Duration;
+
 use raftsman_metadata::{MetadataEntry, QuotaKind};
 use raftsman_quota::Quota;
 use raftsman_types::MonotonicTime;
@@ -7,8 +9,11 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::pipeline::{Origin, Parked};
-use super::{Actor, Effect, FinishedDecision, InFlight, PendingDecision, Phase, ProposalId};
+use super::{Actor, Effect, FinishedDecision, InFlight, Incident, PendingDecision, Phase, ProposalId, Severity};
 use crate::decide::{self, BrokerReference, Outcome, Reply, Request};
+
+/// How long a decision may run before it counts as hung. The largest decisions take a few seconds.
+const DECISION_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl<R: Rng> Actor<R> {
     /// Proposes the next entry to Raft. A leader that is not active yet proposes its `Activate` record, after any retry
@@ -43,6 +48,7 @@ impl<R: Rng> Actor<R> {
         };
         self.pipeline.prepare();
         self.deciding = Some(origin.clone());
+        self.decision_deadline = now + DECISION_TIMEOUT;
         Some(PendingDecision {
             controller_epoch,
             origin,
@@ -59,6 +65,21 @@ impl<R: Rng> Actor<R> {
             incidents: std::mem::take(&mut self.incidents),
             rng: StdRng::from_rng(&mut self.rng),
         })
+    }
+
+    /// Offers the leadership to a standby while a decision hangs. Heartbeats and Raft continue on other threads, so no
+    /// other node would notice. If no standby takes over, the decision still counts when it ends.
+    pub(super) fn check_decision(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
+        if !self.is_active() || self.deciding.is_none() || now < self.decision_deadline {
+            return;
+        }
+        self.decision_deadline = now + DECISION_TIMEOUT;
+        let text = format!(
+            "a decision of this controller has been running for more than {} s, and blocks all metadata changes: \
+             handing over if there is a standby. Restart this node if the message repeats",
+            DECISION_TIMEOUT.as_secs()
+        );
+        effects.extend([Effect::Report(Incident { severity: Severity::Warning, text }), Effect::TransferLeadership]);
     }
 
     /// Queues a decision's records for Raft. A decision from an earlier controller epoch is dropped, because its

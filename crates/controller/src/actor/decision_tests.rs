@@ -78,3 +78,33 @@ fn a_broker_that_dies_while_it_waits_to_be_unfenced_is_fenced_again() {
         assert!(!bench.log.is_active(BrokerId(2)));
     }
 }
+
+#[test]
+fn a_hung_decision_causes_a_handover_and_still_counts_if_nobody_takes_over() {
+    let mut bench = with_slow_decisions();
+    let id = bench.ask(create(&bench, "slow"));
+    let decision = bench.decide().unwrap();
+    let handovers_after = |bench: &mut Bench, seconds: u64| {
+        for _ in 0..2 * seconds {
+            bench.now += 500;
+            bench.unfence(1);
+        }
+        bench.other.iter().filter(|effect| matches!(effect, Effect::TransferLeadership)).count()
+    };
+    assert_eq!([29, 2, 30].map(|seconds| handovers_after(&mut bench, seconds)), [0, 1, 2]);
+    bench.finish(decision);
+    assert_eq!(handovers_after(&mut bench, 60), 2);
+    assert!(bench.reply(id).0.is_ok());
+}
+
+#[test]
+fn the_limits_in_heartbeats_are_stored_once() {
+    let mut bench = Bench::with_broker();
+    let (version, mut heartbeat) = (bench.log.version, bench.beat(1));
+    heartbeat.condition.limits.max_partitions = Some(3);
+    for _ in 0..3 {
+        bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(1), heartbeat: heartbeat.clone() }));
+        bench.commit_all();
+    }
+    assert_eq!((bench.log.version, bench.log.node_limits[&BrokerId(1)]), (version + 1, heartbeat.condition.limits));
+}

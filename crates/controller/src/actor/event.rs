@@ -37,6 +37,8 @@ pub enum Event {
     /// The result of polling the quorum's controllers for their supported features. The actor keeps the result until it
     /// loses leadership.
     ControllersSurveyed(Controllers),
+    /// The limits of the controllers that have responded to a poll.
+    LimitsSurveyed(Vec<(raftsman_types::BrokerId, raftsman_metadata::NodeLimits)>),
     /// Raft made this node its leader.
     LeadershipGained,
     /// This node is no longer the Raft leader. The event may be sent more than once.

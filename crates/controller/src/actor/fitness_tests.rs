@@ -44,8 +44,12 @@ fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
             let peers = (1..=3).filter(|to| *to != from && !faults.connecting.contains(&(from, *to)));
             let peers = peers.map(|to| (BrokerId(to), bench.reference(to).broker_epoch));
             let (unreachable, reached) = peers.partition(|(to, _)| faults.broken.contains(&(from, to.0)));
-            let condition =
-                BrokerCondition { has_full_disk: faults.full.contains(&from), reached: Some(reached), unreachable };
+            let condition = BrokerCondition {
+                has_full_disk: faults.full.contains(&from),
+                reached: Some(reached),
+                unreachable,
+                ..Default::default()
+            };
             let heartbeat = Heartbeat { condition, ..bench.beat(from) };
             bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(from as u64), heartbeat }));
             bench.commit_all();

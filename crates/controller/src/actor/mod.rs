@@ -43,7 +43,7 @@
 //!    `SessionEvent::ProbeResult`.
 //! 7. `Effect::PlanMoves` → `decide::propose_moves` in another thread, then `Event::MovesPlanned`.
 //! 8. `Event::ControllersSurveyed` before the `LeadershipGained` of an empty cluster, before each
-//!    UpdateFeatures request, and every few seconds while this node leads.
+//!    UpdateFeatures request, and every few seconds while this node leads. `Event::LimitsSurveyed` periodically too.
 //! 9. `Event::Tick` at [`Actor::next_deadline`], or simply every 50 ms.
 //!
 //! After every step, and after every finished decision, the driver asks for [`Actor::next_decision`], runs it on
@@ -163,6 +163,8 @@ pub struct Actor<R> {
     internal: BTreeSet<Internal>,
     /// The sender of the request that is being decided, or `None` if no decision is running.
     deciding: Option<Origin>,
+    /// The time at which the running decision counts as hung.
+    decision_deadline: MonotonicTime,
     in_flight: Option<InFlight>,
     /// Replies that still wait for the outcome of a proposal from an earlier controller epoch.
     orphans: BTreeMap<ProposalId, Vec<Parked>>,
@@ -200,6 +202,7 @@ impl<R: Rng> Actor<R> {
             queue: VecDeque::new(),
             internal: BTreeSet::new(),
             deciding: None,
+            decision_deadline: MonotonicTime::default(),
             in_flight: None,
             orphans: BTreeMap::new(),
             next_proposal: 0,
@@ -259,9 +262,11 @@ impl<R: Rng> Actor<R> {
                 self.controllers = controllers;
                 self.register_controllers();
             }
+            Event::LimitsSurveyed(all) => all.into_iter().for_each(|(node, limits)| self.take_limits(node, limits)),
             Event::Tick => self.tick(now, effects),
         }
         self.check_isolation(now, effects);
+        self.check_decision(now, effects);
         self.request_due_elections(now);
         self.balance(now, effects);
         self.advance(now, effects);

@@ -32,6 +32,7 @@ pub(super) enum Internal {
     DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
     ElectLeaderless(Vec<raftsman_types::TopicIdPartition>),
     RecordGenerations,
+    RecordLimits,
     Rebalance,
     Balance(Vec<ProposedMove>),
     RegisterControllers,
@@ -56,6 +57,7 @@ impl Internal {
             }
             Internal::ElectLeaderless(partitions) => Request::ElectLeaderless(partitions.clone()),
             Internal::RecordGenerations => Request::RecordGenerations,
+            Internal::RecordLimits => Request::RecordLimits,
             Internal::Rebalance => Request::RebalanceLeaders,
             Internal::Balance(proposed) => Request::Balance(proposed.clone()),
             Internal::RegisterControllers => Request::RegisterControllers,

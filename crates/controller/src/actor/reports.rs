@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Generations, LogReport, LogSummary, MetadataImage, features};
+use raftsman_metadata::{Generations, LogReport, LogSummary, MetadataImage, NodeLimits, features};
 use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, TopicIdPartition};
 use rand::Rng;
 
 use super::Actor;
 use super::pipeline::Internal;
 use super::returns::Returns;
-use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, Fitness, ReportedLog};
+use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, Fitness, ReportedLog, limits_record};
 use crate::heartbeat::Heartbeat;
 
 /// How often the log directory generations of running brokers are written to the metadata log. A generation is a
@@ -37,6 +37,7 @@ pub(super) struct Reports {
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReceivedReports {
     pub fitness: Arc<Fitness>,
+    pub limits: BTreeMap<BrokerId, NodeLimits>,
     generations: BTreeMap<BrokerId, Generations>,
     partitions: imbl::OrdMap<TopicIdPartition, LeaderlessPartition>,
 }
@@ -125,6 +126,16 @@ impl<R: Rng> Actor<R> {
             self.reports.received.generations.retain(|id, _| self.applied.brokers.contains_key(id));
             self.request_internally(Internal::RecordGenerations);
         }
+        self.take_limits(sender.broker, heartbeat.condition.limits);
+    }
+
+    /// Stores a node's limits, which apply immediately. They are also written to the metadata if its level allows that,
+    /// so that the next active controller knows the limits of a node that is down.
+    pub(super) fn take_limits(&mut self, node: BrokerId, limits: NodeLimits) {
+        self.reports.received.limits.insert(node, limits);
+        if limits_record(&self.applied, node, limits).is_some() {
+            self.request_internally(Internal::RecordLimits);
+        }
     }
 
     pub(super) fn request_due_elections(&mut self, now: MonotonicTime) {
@@ -178,6 +189,10 @@ impl BrokerReports for CurrentReports<'_> {
 
     fn generations(&self, broker: BrokerId) -> Option<&Generations> {
         self.reports.generations.get(&broker)
+    }
+
+    fn limits(&self, node: BrokerId) -> Option<NodeLimits> {
+        self.reports.limits.get(&node).copied()
     }
 
     fn has_failed(&self, broker: BrokerId) -> bool {

@@ -35,6 +35,7 @@ pub use partitions::balance::{
     LoadFigures, MAX_MOVES_PER_BROKER, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
 };
 pub use partitions::deleted::ReportRemovals;
+pub use partitions::limits::limits_record;
 pub use partitions::outage::ELECTION_TIMEOUTS;
 pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, is_imbalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;
@@ -42,7 +43,7 @@ pub use reply::Reply;
 pub use request::Request;
 
 use brokers::{demotion, directories, fencing, generations, producer_ids, registration};
-use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
+use partitions::{alter_partition, balance, deleted, limits, rebalance, remote_logs};
 
 /// Decides a request without changing any state. The outcome has the records to write and the reply.
 pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl Rng) -> Outcome {
@@ -63,6 +64,7 @@ pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl R
         }
         Request::ElectLeaderless(partitions) => done(Ok(fencing::elect_again(context, partitions))),
         Request::RecordGenerations => done(Ok(generations::record_all(context))),
+        Request::RecordLimits => done(Ok(limits::record_all(context))),
         Request::AssignDirectories(request) => done(directories::assign(context, request)),
         Request::AlterPartition(request) => {
             Outcome::of(alter_partition::alter_partition(context, request), Reply::AlterPartition)

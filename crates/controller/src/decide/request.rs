@@ -42,6 +42,8 @@ pub enum Request {
     /// in the directory. If it goes backwards, the directory was restored from an older copy. Requested by the
     /// controller itself.
     RecordGenerations,
+    /// Records the limits that nodes have reported. Requested by the controller itself.
+    RecordLimits,
     /// A broker reports which log directory holds each of its replicas (KIP-858).
     AssignDirectories(AssignDirectories),
     /// A leader changes the ISR of its partitions (KIP-497, KIP-903, KIP-966).
@@ -82,6 +84,7 @@ impl Request {
             | Request::DirectoriesOffline { .. }
             | Request::ElectLeaderless(_)
             | Request::RecordGenerations
+            | Request::RecordLimits
             | Request::AssignDirectories(_)
             | Request::ReportRemovals(_)
             | Request::ExpireDeletedTopics

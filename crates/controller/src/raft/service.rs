@@ -77,6 +77,7 @@ impl RaftService {
             unreachable_voters: Vec::new(),
             listed_voters: listed.into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
+            limits: Some(quorum.limits.into()),
             recent_brokers: quorum.callers.recent().iter().map(|id| id.0).collect(),
             first_users: match quorum.feed.image().cluster_id {
                 None => raftsman_rpc::users_to_pb(&quorum.initial_users),
@@ -188,7 +189,8 @@ impl raft_server::Raft for RaftService {
         self.quorum.note_lost_leader(sender, request.get_ref().dead_leader);
         let last_log_id = self.quorum.last_log_id().as_ref().map(log_id_to_pb);
         let flush_ms = self.quorum.log.expected_flush_time().as_millis() as u64;
-        Ok(Response::new(pb::LogPositionReply { last_log_id, flush_ms, fitness: self.quorum.fitness().into() }))
+        let (fitness, lease_ms) = (self.quorum.fitness().into(), self.quorum.extended_lease().as_millis() as u64);
+        Ok(Response::new(pb::LogPositionReply { last_log_id, flush_ms, fitness, lease_ms }))
     }
 
     async fn describe_member(

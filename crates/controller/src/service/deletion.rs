@@ -159,7 +159,11 @@ impl DeletionMonitor {
     /// `MAX_CLOCK_SKEW_MS`. This keeps wrong timestamps out of the metadata, where they would make a deleted topic
     /// expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
-        let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
+        // Without another node's reading, the last majority is only an older reading of this clock.
+        let last = self
+            .last_majority
+            .filter(|_| self.offsets.len() > 1)
+            .map(|offset| WallTime(offset.saturating_add(millis(now))));
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)
     }
 
@@ -249,5 +253,7 @@ mod tests {
             let outcome = (monitor.may_expire(clocks, &image), monitor.trusted_time(clocks));
             assert_eq!(outcome, (may_expire, time(trusted)), "{step}");
         }
+        let after_sleep = (MonotonicTime::from_millis(4_800_001), WallTime(90 * DAY));
+        assert_eq!(monitor.trusted_time(after_sleep), after_sleep.1, "a lone clock needs no new comparison");
     }
 }

@@ -3,7 +3,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
+use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage, NodeLimits};
 use raftsman_net::runtime::boxed;
 use raftsman_rpc::controller::{CheckDeletionReply, CheckDeletionRequest};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
@@ -43,6 +43,7 @@ pub(crate) enum Input {
     },
     Session(SessionEvent),
     Controllers(Controllers),
+    Limits(Vec<(BrokerId, NodeLimits)>),
     /// The wall-clock times of the other voters in the controller quorum.
     Clocks(BTreeMap<BrokerId, Option<WallTime>>),
     CheckDeletion(CheckDeletionRequest, oneshot::Sender<CheckDeletionReply>),
@@ -261,6 +262,7 @@ impl Driver {
                 self.step(Event::Session(event));
             }
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
+            Input::Limits(limits) => self.step(Event::LimitsSurveyed(limits)),
             Input::Clocks(clocks) => {
                 self.deletion.record_voter_clocks(self.clocks(), &self.quorum.feed().image(), &clocks)
             }

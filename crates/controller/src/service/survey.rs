@@ -1,4 +1,4 @@
-//! Polls the controllers for their supported features and wall clocks, and passes the results to the driver. Also
+//! Polls the controllers for their features, limits and wall clocks, and passes the results to the driver. Also
 //! asks them for brokers that do not reach the active controller.
 
 use std::sync::Arc;
@@ -19,7 +19,7 @@ const STRANDED_POLLS: u32 = 4;
 /// The first and the longest pause between such transfers, which repeat while no voter is reached by all brokers.
 const STRANDED_BACKOFF: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(600));
 
-/// Queries the controllers' features and clocks while this controller is the leader. The queries run periodically, and
+/// Queries the controllers' features, limits and clocks while this controller leads. The queries run periodically, and
 /// whenever the term or the number of members changes.
 pub(crate) async fn survey_while_leading(
     quorum: Arc<Quorum>,
@@ -27,10 +27,12 @@ pub(crate) async fn survey_while_leading(
     inputs: mpsc::Sender<Input>,
 ) {
     let features = || async { Input::Controllers(quorum.survey_controllers().await) };
+    let limits = || async { Input::Limits(quorum.survey_limits().await) };
     let clocks = || async { Input::Clocks(quorum.read_clocks().await) };
     tokio::join!(
         hand_over_for_stranded_brokers(&quorum, states.clone()),
         repeat(states.clone(), &inputs, FEATURES_INTERVAL, features),
+        repeat(states.clone(), &inputs, FEATURES_INTERVAL, limits),
         repeat(states, &inputs, CLOCKS_INTERVAL, clocks)
     );
 }

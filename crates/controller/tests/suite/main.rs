@@ -6,6 +6,7 @@ mod acls;
 mod deleted_topics;
 mod features;
 mod invalid_requests;
+mod limits;
 mod links;
 mod maintenance;
 mod properties;

@@ -90,6 +90,7 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager) {
     let (assigned, measured) = (replicas.measure_assigned(), replicas.measure());
     assignment(page, &assigned, measured.len());
     let metrics = replicas.metrics();
+    super::cleaner::write(page, metrics, &measured);
     page.value(&ISR_SHRINKS, metrics.isr_shrinks.get());
     page.value(&ISR_EXPANDS, metrics.isr_expands.get());
     page.value(&REPLICATED_IN, metrics.replicated_in.get());

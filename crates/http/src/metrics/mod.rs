@@ -4,6 +4,7 @@
 
 mod backup;
 mod broker;
+mod cleaner;
 mod clients;
 mod controller;
 mod deletion;
@@ -13,6 +14,7 @@ mod integrity;
 mod links;
 mod memory;
 mod page;
+mod partition_budget;
 mod process;
 mod proxy;
 mod queues;
@@ -87,6 +89,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, rejections: u64) -> Opt
             let expiry = tls.expires_at().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
             page.sample(&CERTIFICATE_EXPIRY, [listener.as_str().into()], expiry.as_secs());
         }
+        partition_budget::write(&mut page, broker.as_deref(), controller.as_ref());
         if let Some(broker) = broker {
             let none = Groups { lags: Vec::new(), counts: Default::default() };
             broker::write(&mut page, &broker, &groups.unwrap_or(none));

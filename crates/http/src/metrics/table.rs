@@ -79,9 +79,18 @@ metrics! {
             "Memory that the broker may use: the machine's, or the limit of its cgroup or process if that is lower.";
         MEMORY_BUDGET = Gauge "raftsman_memory_budget_bytes" ["budget"]
             "Size of a memory budget: `requests`, `responses`, `recent_batches`, `pending_appends`, `remote_cache`, \
-             `replication`, `http_responses` or `proxy_requests`.";
+             `replication`, `http_responses`, `proxy_requests`, `producer_ids`, `transactional_ids`, `groups` or \
+             `offsets`.";
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
             "Used part of a memory budget.";
+        MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
+            "Requests rejected because they did not fit a budget for client state.";
+        PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
+            "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
+        PARTITION_BUDGET = Gauge "raftsman_partition_budget_bytes" []
+            "The `partitions.max.bytes` in force on this broker or controller.";
+        PARTITION_BUDGET_USED = Gauge "raftsman_partition_budget_used_bytes" []
+            "Estimated memory of this node's replicas, and of the metadata of all topics and partitions.";
         FETCH_MEMORY_WAITS = Counter "raftsman_fetch_memory_waits_total" []
             "Times that a fetch waited because `queued.max.response.bytes` was exhausted.";
         FETCH_ZERO_COPY_BYTES = Counter "raftsman_fetch_zero_copy_bytes_total" []
@@ -188,6 +197,18 @@ metrics! {
              to it are rejected.";
         DIRECTORY_FREE = Gauge "raftsman_log_directory_free_bytes" ["directory"]
             "Free disk space of the log directory at the last check.";
+    }
+    "Compaction" {
+        CLEANER_BACKLOG_BYTES = Gauge "raftsman_log_cleaner_backlog_bytes" []
+            "Uncompacted bytes of the replicas whose compaction is due, even if the cleaner is disabled or suspended.";
+        CLEANER_BACKLOG_PARTITIONS = Gauge "raftsman_log_cleaner_backlog_partitions" []
+            "Replicas whose compaction is due.";
+        CLEANER_UNCLEANABLE = Gauge "raftsman_log_cleaner_uncleanable_partitions" []
+            "Replicas in the backlog whose last compaction failed, or that await a repair. The cleaner keeps retrying.";
+        CLEANER_COMPACTIONS = Counter "raftsman_log_cleaner_compactions_total" []
+            "Completed compactions.";
+        CLEANER_FAILURES = Counter "raftsman_log_cleaner_failures_total" []
+            "Compactions that failed, for example on a full disk or at corrupt records.";
     }
     "Scrubbing and repair" {
         CORRUPT_RANGES = Gauge "raftsman_corrupt_ranges" ["state"]

@@ -82,7 +82,14 @@ impl MetadataImage {
         let settings = self.configs.get(&ConfigResource::topic(topic.name.clone())).cloned().unwrap_or_default();
         let remote_logs = self.remote_logs_of(topic_id).map(|(index, log)| (index, log.clone())).collect();
         let deleted = DeletedTopic { topic, settings, remote_logs, deleted_at, expires_at };
+        self.forget_topic(topic_id);
+        self.partition_counts.deleted += deleted.topic.partitions.len();
         self.deleted_topics.insert(topic_id, Arc::new(deleted));
+    }
+
+    pub(crate) fn forget_topic(&mut self, topic_id: TopicId) {
+        let partitions = self.deleted_topics.remove(&topic_id).map_or(0, |deleted| deleted.topic.partitions.len());
+        self.partition_counts.deleted = self.partition_counts.deleted.saturating_sub(partitions);
     }
 
     pub(crate) fn drop_holder(&mut self, at: TopicIdPartition, broker: BrokerId) {

@@ -99,6 +99,7 @@ pub struct BrokerCondition {
     /// The peers to which the broker is connected, or `None` if its release does not report them.
     pub reached: Option<BTreeMap<BrokerId, BrokerEpoch>>,
     pub unreachable: BTreeMap<BrokerId, BrokerEpoch>,
+    pub limits: crate::NodeLimits,
 }
 
 /// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. The demotion ends

@@ -2,6 +2,7 @@ mod broker;
 mod deleted_topic;
 mod demotion;
 mod history;
+mod limits;
 mod link;
 mod origin;
 mod partition;
@@ -18,6 +19,7 @@ pub use broker::{BrokerRegistration, BrokerState, Generations, Listener};
 pub use deleted_topic::DeletedTopic;
 pub use demotion::{BrokenLink, BrokerCondition, Demotion, DemotionCause, SlowResource, Slowness};
 pub use history::{Activation, Ancestry, MetadataPosition};
+pub use limits::{Footprint, NodeLimits, PartitionCounts};
 pub use link::{DeletedMirror, Link, LinkSettings, Mirror, MirrorEnd, MirrorOffsets, MovedOffset, SourceProperties};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
@@ -59,9 +61,12 @@ pub struct MetadataImage {
     pub maintenance: OrdSet<BrokerId>,
     /// May still name brokers that were fenced since. [`broken_links`](Self::broken_links) omits those.
     pub recorded_broken_links: OrdSet<BrokenLink>,
+    /// The limits that each registered node last reported.
+    pub node_limits: OrdMap<BrokerId, NodeLimits>,
     /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
+    pub partition_counts: PartitionCounts,
     /// The partitions that are being reassigned.
     pub moving: OrdSet<TopicIdPartition>,
     /// The partitions that have records in object storage.

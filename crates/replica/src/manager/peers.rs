@@ -32,6 +32,7 @@ impl ReplicaManager {
             has_full_disk: self.inner.directories.iter().any(|it| it.is_full() && !it.is_offline()),
             reached: Some(peers(Reachability::Reached)),
             unreachable: peers(Reachability::Broken),
+            ..BrokerCondition::default()
         }
     }
 

@@ -65,7 +65,7 @@ impl Appender {
         self.partition.check_not_mirrored(&self.settings).inspect_err(|_| self.count_rejection())?;
         let directory = self.partition.directory();
         let bytes = match directory.has_space(records.len(), true) {
-            true => self.settings.validate(records, accepts_legacy, self.partition.core.wall_time(), inspect),
+            true => self.settings.validate(records, accepts_legacy, self.partition.core.wall_times(), inspect),
             false => Err(directory.disk_full_error()),
         };
         let bytes = bytes.inspect_err(|error| self.partition.traffic.append_failed(error))?;

@@ -8,6 +8,7 @@ use raftsman_types::{ErrorCode, Offset};
 use super::cleanup::ActiveCompaction;
 use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::metrics::CompactionBacklog;
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
 /// crash in any step leaves either the original segments or their compacted replacement.
@@ -127,6 +128,17 @@ impl Partition {
         }
     }
 
+    pub(super) fn compaction_backlog(&self, state: &ReplicaState) -> Option<CompactionBacklog> {
+        Some(match state.log.compaction_due(state.high_watermark, self.core.wall_time()) {
+            Ok(plan) => CompactionBacklog {
+                dirty_bytes: plan?.dirty_bytes,
+                is_uncleanable: state.has_compaction_failed || self.core.findings.has_any(self.at),
+            },
+            // The cleaner gets the same error, and logs it.
+            Err(_) => CompactionBacklog { dirty_bytes: state.log.size_in_bytes(), is_uncleanable: true },
+        })
+    }
+
     fn begin_compaction(&self, limits: CompactionLimits) -> Result<Option<ActiveCompaction>, CompactionError> {
         let mut state = self.state.lock();
         if state.is_copied {
@@ -175,6 +187,8 @@ impl Partition {
 
     fn on_compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
         self.with_open_log(|log| log.on_compaction_finished(compaction));
+        self.state.lock().has_compaction_failed = false;
+        self.core.metrics.compactions.add(1);
         self.queue_flush();
         let plan = compaction.plan();
         let stats = compaction.stats();
@@ -192,6 +206,11 @@ impl Partition {
     /// Handles the error that ended a compaction. A disk failure takes the log directory offline.
     /// After any other error the log remains usable.
     fn on_compaction_error(&self, error: &CompactionError) {
+        if matches!(error, CompactionError::Corrupt { .. } | CompactionError::Storage(_)) {
+            let mut state = self.state.lock();
+            state.has_compaction_failed = true;
+            self.core.metrics.failed_compactions.add(u64::from(state.availability == Availability::Online));
+        }
         match error {
             CompactionError::Corrupt { path, offset, .. } => {
                 self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
@@ -203,7 +222,7 @@ impl Partition {
                 tracing::warn!(partition = %self.name(), "cannot compact the log while the disk is full: {error}");
             }
             CompactionError::Storage(error) if error.is_corruption() => {
-                self.report_corrupt_index(error);
+                self.on_read_error(&error.clone().into());
             }
             // A file is missing because the topic was deleted during the compaction.
             CompactionError::Storage(error) if error.source.kind() == ErrorKind::NotFound => {}

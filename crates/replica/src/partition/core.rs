@@ -26,6 +26,7 @@ use crate::subscriptions::{fetch_stream, send_stream};
 use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
 
+pub(crate) type Directories = crate::disk::directories::Directories<Core>;
 pub(crate) type Directory = directory::Directory<Core>;
 pub(crate) type FetchStream = fetch_stream::FetchStream<Core>;
 pub(crate) type SendStream = send_stream::SendStream<Core>;
@@ -98,8 +99,13 @@ impl Core {
     /// Returns this node's wall-clock time, or the time of the majority of nodes if this node's clock is far off. Other
     /// nodes expire records by these timestamps, so a wrong local clock must not be used.
     pub fn wall_time(&self) -> WallTime {
+        self.wall_times().0
+    }
+
+    /// Returns [`wall_time`](Self::wall_time) and the time of this node's own clock.
+    pub fn wall_times(&self) -> (WallTime, WallTime) {
         let own = self.clock.wall();
-        self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
+        (self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own)), own)
     }
 
     pub fn image(&self) -> Arc<MetadataImage> {

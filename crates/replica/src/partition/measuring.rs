@@ -26,6 +26,7 @@ impl Partition {
             log_start_offset: start,
             log_end_offset: end,
             remote: self.measure_remote(&state),
+            compaction: self.compaction_backlog(&state),
             led_until: matches!(state.role, Role::Leader(_)).then_some(state.high_watermark),
             lag: matches!(state.role, Role::Follower(_)).then(|| (state.high_watermark - end).max(0)),
         })

@@ -107,6 +107,8 @@ struct ReplicaState {
     cuts: u64,
     /// How many times segments were replaced by compaction, a repair, a new copy or a move to another log directory.
     swaps: u64,
+    /// Whether the last compaction ended with an error.
+    has_compaction_failed: bool,
     /// The last [`replicated_offset`](Leader::replicated_offset) that a leader has sent to this replica.
     leaders_replicated_offset: Offset,
     /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
@@ -177,14 +179,13 @@ impl Partition {
             tracing::error!("{cause}");
             core.findings.report((at, base_offset), &topic, &cause);
         }
-        let traffic = core.metrics.topic(&topic);
         let activity = core.activity.clone();
         let partition = Arc::new_cyclic(|partition| Partition {
             at,
+            traffic: core.metrics.topic(&topic),
             topic,
             directory: ReplicaDirectory::new(directory),
             future_path: (!is_named).then(|| log.directory().to_owned()),
-            traffic,
             core,
             settings: RwLock::new(settings),
             state: WatchedMutex::new(
@@ -202,6 +203,7 @@ impl Partition {
                     availability: Availability::Online,
                     cuts: 0,
                     swaps: 0,
+                    has_compaction_failed: false,
                     acked_end: 0,
                     pending_view: None,
                     epoch_request: None,

@@ -206,6 +206,8 @@ fn a_compaction_on_a_full_disk_is_tried_again() {
         cleaner.choose(inner).map(|run| cleaner.ended(&run, &Ok(()))).is_some()
     });
     let before = table(&cluster, 1);
+    let backlog = || cluster.manager(1).measure()[0].compaction;
+    assert!(backlog().is_some_and(|it| it.dirty_bytes > 0 && !it.is_uncleanable));
     // Fill the disk at two points of the compaction. After 3 steps, the compacted segment is written, and
     // `Log::announce_swap` is next. After 5 steps, it is synced, and `Log::swap` is next.
     for steps_before in [3, 5] {
@@ -220,12 +222,15 @@ fn a_compaction_on_a_full_disk_is_tried_again() {
         let error = outcome.map(|_| ()).unwrap_err();
         assert!(matches!(&error, CompactionError::Storage(error) if error.is_out_of_space()), "{error}");
         cleaner.ended(&run, &Err(error));
+        assert!(backlog().is_some_and(|it| it.is_uncleanable));
         assert_eq!(cluster.controller.offline(), []);
         assert_eq!(table(&cluster, 1), before);
     }
     let mut run = choose();
     while run.step(&NoThrottle).unwrap() {}
     cleaner.ended(&run, &Ok(()));
+    assert!(backlog().is_none_or(|it| !it.is_uncleanable));
+    assert_eq!((inner.core.metrics.compactions.get(), inner.core.metrics.failed_compactions.get()), (1, 2));
     let (newest, count) = table(&cluster, 1);
     assert_eq!(newest, before.0);
     assert!(count < before.1, "{count} records");

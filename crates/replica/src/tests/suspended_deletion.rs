@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{BrokerId, WallTime};
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{BrokerId, LeaderEpoch, WallTime};
 
 use super::cluster::{AT, batch, ids, now_ms};
 use super::deleted_topics::directories;
@@ -17,6 +18,7 @@ const BEHIND_MS: i64 = 30 * 86_400_000;
 #[derive(Debug, Default)]
 struct Guard {
     is_outdated: AtomicBool,
+    has_slept: AtomicBool,
 }
 
 impl DeletionGuard for Guard {
@@ -33,7 +35,7 @@ impl DeletionGuard for Guard {
     }
 
     fn trusted_time(&self, own: WallTime) -> WallTime {
-        WallTime(own.0 + BEHIND_MS)
+        WallTime(own.0 + if self.has_slept.load(Ordering::Relaxed) { -BEHIND_MS } else { BEHIND_MS })
     }
 }
 
@@ -54,6 +56,22 @@ fn the_log_append_time_is_that_of_the_majority() {
     let earliest = now_ms() + BEHIND_MS;
     let appended = broker.replicas.manager().append(AT, batch(&["b"]), Acks::All, AppendOrigin::Client).unwrap();
     assert!(appended.log_append_time_ms >= earliest, "{appended:?}");
+}
+
+#[test]
+fn a_timestamp_may_follow_the_own_clock_or_that_of_the_majority() {
+    let (mut broker, guard) = guarded_broker();
+    set(&mut broker, "message.timestamp.before.max.ms", "3600000");
+    for (has_slept, expected) in [(false, [false, true, true]), (true, [true, true, false])] {
+        guard.has_slept.store(has_slept, Ordering::Relaxed);
+        let accepted = [-BEHIND_MS, 0, BEHIND_MS].map(|ahead_ms| {
+            let mut builder = BatchBuilder::new(Compression::None);
+            builder.append(now_ms() + ahead_ms, None, Some(b"b"), &[]);
+            let batch = builder.build(0, LeaderEpoch::NONE);
+            broker.replicas.manager().append(AT, batch, Acks::All, AppendOrigin::Client).is_ok()
+        });
+        assert_eq!(accepted, expected);
+    }
 }
 
 #[test]

@@ -57,6 +57,7 @@ impl From<&BrokerCondition> for controller::BrokerCondition {
             has_full_disk: condition.has_full_disk,
             reached: condition.reached.iter().flatten().map(peer).collect(),
             unreachable: condition.unreachable.iter().map(peer).collect(),
+            limits: Some(condition.limits.into()),
         }
     }
 }
@@ -68,6 +69,7 @@ impl From<&controller::BrokerCondition> for BrokerCondition {
             has_full_disk: condition.has_full_disk,
             reached: Some(condition.reached.iter().map(peer).collect_map()),
             unreachable: condition.unreachable.iter().map(peer).collect_map(),
+            limits: condition.limits.unwrap_or_default().into(),
         }
     }
 }

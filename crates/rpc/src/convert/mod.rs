@@ -10,6 +10,7 @@ mod deleted_topic;
 mod deletion;
 mod demotion;
 mod entry;
+mod limits;
 mod link;
 mod partition;
 mod quota;

@@ -11,6 +11,7 @@ use super::deleted_topic::{
     undeleted_to_pb,
 };
 use super::demotion::{broken_links_from_pb, broken_links_to_pb, set_demotion_from_pb, set_demotion_to_pb};
+use super::limits::{node_limits_from_pb, node_limits_to_pb};
 use super::link::{
     deleted_mirror_from_pb, deleted_mirror_to_pb, link_from_pb, link_to_pb, mirror_from_pb, mirror_to_pb,
 };
@@ -113,6 +114,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         &MetadataRecord::SetMaintenance { node, is_on } => {
             Kind::SetMaintenance(pb::SetMaintenance { node: node.0, is_on })
         }
+        MetadataRecord::SetNodeLimits { node, limits } => node_limits_to_pb(*node, *limits),
         MetadataRecord::SetBrokenLinks(links) => broken_links_to_pb(links),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
@@ -200,6 +202,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::CreatePartition(r) => creation_from_pb(r)?,
         Kind::SetGenerations(r) => set_generations_from_pb(r)?,
         Kind::SetDemotion(r) => set_demotion_from_pb(r)?,
+        Kind::SetNodeLimits(r) => node_limits_from_pb(r),
         Kind::SetMaintenance(r) => MetadataRecord::SetMaintenance { node: BrokerId(r.node), is_on: r.is_on },
         Kind::SetBrokenLinks(r) => broken_links_from_pb(r),
         Kind::CreateAcl(r) => acl_from_pb(r)?,

@@ -162,7 +162,7 @@ fn an_entry_survives_the_way_through_bytes() {
 
 #[test]
 fn remote_logs_and_deleted_topics_survive_conversion() {
-    use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
+    use raftsman_metadata::{NodeLimits, RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
     let topic_id = TopicId(Uuid([5; 16]));
     let at = raftsman_types::TopicIdPartition { topic_id, partition: 2 };
     let (last_epoch, manifest) = (LeaderEpoch(4), Some("m".into()));
@@ -181,6 +181,14 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
         MetadataRecord::SetGenerations { broker: BrokerId(3), generations: Arc::new([(DirectoryId::LOST, 7)].into()) },
         MetadataRecord::SetDemotion { broker: BrokerId(3), demotion: None },
         MetadataRecord::SetMaintenance { node: BrokerId(3), is_on: true },
+        MetadataRecord::SetNodeLimits {
+            node: BrokerId(3),
+            limits: NodeLimits {
+                partition_bytes: Some(1 << 40),
+                min_replication_factor: Some(2),
+                max_partitions: None,
+            },
+        },
         MetadataRecord::SetBrokenLinks(vec![BrokenLink { from: BrokerId(1), to: BrokerId(2) }]),
         MetadataRecord::SetDemotion {
             broker: BrokerId(3),

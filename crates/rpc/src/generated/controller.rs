@@ -115,6 +115,8 @@ pub struct BrokerCondition {
     pub unreachable: ::prost::alloc::vec::Vec<
         super::super::metadata::v1::BrokerReference,
     >,
+    #[prost(message, optional, tag = "4")]
+    pub limits: ::core::option::Option<super::super::metadata::v1::NodeLimits>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct LogReport {

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 41, 42, 34"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 40, 41, 42, 43, 34"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -91,6 +91,8 @@ pub mod record {
         SetBrokenLinks(super::SetBrokenLinks),
         #[prost(message, tag = "42")]
         SetMaintenance(super::SetMaintenance),
+        #[prost(message, tag = "43")]
+        SetNodeLimits(super::SetNodeLimits),
         #[prost(message, tag = "34")]
         SetDeletedMirror(super::SetDeletedMirror),
     }
@@ -231,6 +233,22 @@ pub struct SetMaintenance {
     pub node: i32,
     #[prost(bool, tag = "2")]
     pub is_on: bool,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetNodeLimits {
+    #[prost(int32, tag = "1")]
+    pub node: i32,
+    #[prost(message, optional, tag = "2")]
+    pub limits: ::core::option::Option<NodeLimits>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct NodeLimits {
+    #[prost(uint64, optional, tag = "1")]
+    pub partition_bytes: ::core::option::Option<u64>,
+    #[prost(int32, optional, tag = "2")]
+    pub min_replication_factor: ::core::option::Option<i32>,
+    #[prost(int32, optional, tag = "3")]
+    pub max_partitions: ::core::option::Option<i32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SetBrokenLinks {

@@ -213,6 +213,9 @@ pub struct LogPositionReply {
     pub flush_ms: u64,
     #[prost(enumeration = "Fitness", tag = "3")]
     pub fitness: i32,
+    /// How long the member currently rejects candidates after a request from its leader. 0 from releases before 0.4.0.
+    #[prost(uint64, tag = "4")]
+    pub lease_ms: u64,
 }
 /// The newest committed entry that a member is known to have had on its disk. Also stored.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -313,6 +316,9 @@ pub struct Member {
     /// The node.ids of the voters that it has just failed to reach. Only set if the request has `probes_voters`.
     #[prost(int32, repeated, tag = "41")]
     pub unreachable_voters: ::prost::alloc::vec::Vec<i32>,
+    /// Absent from release 0.3.0 and earlier.
+    #[prost(message, optional, tag = "42")]
+    pub limits: ::core::option::Option<super::super::metadata::v1::NodeLimits>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {

@@ -2,6 +2,7 @@
 
 mod consumer_groups;
 mod in_force;
+mod limits;
 mod name_filter;
 mod share_groups;
 mod streams_groups;
@@ -22,6 +23,7 @@ use raftsman_types::{BrokerId, DirectoryId};
 
 use self::consumer_groups::consumer_groups;
 pub(crate) use self::in_force::in_force;
+use self::limits::node_limits;
 use self::name_filter::name_filter;
 use self::share_groups::share_groups;
 use self::streams_groups::streams_groups;
@@ -101,6 +103,8 @@ pub(crate) fn broker_config(
         lag_topics: name_filter(settings, node::METRICS_LAG_TOPIC_INCLUDE, node::METRICS_LAG_TOPIC_EXCLUDE)?,
         serves_schemas: config.registry.is_some(),
         memory: budgets(settings, memory_limit())?,
+        budgets: Default::default(),
+        limits: node_limits(settings, memory_limit()),
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
@@ -163,6 +167,7 @@ pub(crate) fn controller_config(
                 node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
             )?,
             is_case_insensitive: directories.is_case_insensitive,
+            limits: node_limits(settings, memory_limit()),
             initial_users: initial_users(config)?,
             tokens: TokenSettings {
                 key: token_key(settings),

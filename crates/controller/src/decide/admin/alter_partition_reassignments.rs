@@ -12,6 +12,7 @@ use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{broker_ids, check_manual_assignment, check_not_cordoned};
 use crate::decide::partitions::election::change_between;
+use crate::decide::partitions::limits::Limits;
 use crate::decide::partitions::reassignment::{
     cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas,
 };
@@ -87,6 +88,7 @@ fn alter(
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
                 return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
             }
+            Limits::new(call.context, image).check_move(name, before, &target)?;
             maybe_complete_reassignment(call.context, draft, topic, index, start_reassignment(image, topic, before, &target))
         }
     };

@@ -13,10 +13,11 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use crate::decide::context::{Decision, Draft, RequestError, check_not_mirrored, rejection};
+use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, rejection};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
+use crate::decide::partitions::limits::Limits;
 use crate::decide::partitions::placement::Placement;
 use crate::decide::partitions::reassignment::target_replicas;
 
@@ -33,7 +34,7 @@ pub(super) fn create_partitions(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut partition_budget = MAX_PARTITIONS_PER_REQUEST;
+    let mut partitions_left = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut results = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -43,7 +44,7 @@ pub(super) fn create_partitions(
             Err(rejection(ErrorCode::InvalidRequest, "Duplicate topic in request."))
         } else {
             check_not_mirrored(draft.image(), &topic.name)
-                .and_then(|()| plan(draft.image(), topic, &mut partition_budget, rng))
+                .and_then(|()| plan(call.context, draft.image(), topic, &mut partitions_left, rng))
         };
         let (code, message) = match planned.and_then(|plan| allowance.take(plan.1.len()).map(|()| plan)) {
             Ok((known, added)) => {
@@ -69,9 +70,10 @@ pub(super) fn create_partitions(
 type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);
 
 pub(super) fn plan(
+    context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatePartitionsTopic,
-    partition_budget: &mut usize,
+    partitions_left: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     let known = image.topic_by_name(&topic.name).ok_or_else(|| {
@@ -92,15 +94,20 @@ pub(super) fn plan(
     let added = (topic.count - present) as usize;
     // Take the replication factor from an existing partition. During a reassignment, count only its target replicas.
     let replication_factor = known.partitions.values().next().map_or(1, |partition| target_replicas(partition).len());
-    check_limits(added, replication_factor, *partition_budget)?;
+    check_limits(added, replication_factor, *partitions_left)?;
+    let limits = Limits::new(context, image);
+    let mut admit = |replicas: Vec<Vec<BrokerId>>| {
+        *partitions_left -= added;
+        limits.check_partitions(&known.name, known.partitions.len(), &replicas)?;
+        Ok((known.clone(), replicas))
+    };
     let Some(assignments) = &topic.assignments else {
-        let mut placement = Placement::new(image);
+        let mut placement = Placement::new(image).within(&limits);
         if let Some(problem) = placement.problem(replication_factor) {
             return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
         }
         known.partitions.values().for_each(|partition| placement.count(&partition.replicas));
-        *partition_budget -= added;
-        return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor, rng)).collect()));
+        return admit((0..added).map(|_| placement.place(replication_factor, rng)).collect());
     };
     if assignments.len() != added {
         let message = format!(
@@ -114,6 +121,5 @@ pub(super) fn plan(
         check_manual_assignment(image, partition, replicas, Some(replication_factor))?;
         check_not_cordoned(image, replicas)?;
     }
-    *partition_budget -= added;
-    Ok((known.clone(), replicas))
+    admit(replicas)
 }

@@ -21,6 +21,7 @@ use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rej
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
+use crate::decide::partitions::limits::Limits;
 use crate::decide::partitions::placement::Placement;
 
 /// From this version on the response contains the topic's settings (KIP-525).
@@ -45,7 +46,7 @@ pub(super) fn create_topics(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut partition_budget = MAX_PARTITIONS_PER_REQUEST;
+    let mut partitions_left = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -62,18 +63,11 @@ pub(super) fn create_topics(
         };
         let created = source.and_then(|source| {
             if let Some(source) = source {
-                let id = topic_sources::create(
-                    call,
-                    &mut draft,
-                    topic,
-                    &source,
-                    &mut partition_budget,
-                    &mut allowance,
-                    rng,
-                )?;
+                let id =
+                    topic_sources::create(call, &mut draft, topic, &source, &mut partitions_left, &mut allowance, rng)?;
                 return Ok(result(call, draft.image(), topic, id, None));
             }
-            let plan = plan(call.context, draft.image(), topic, &mut partition_budget, rng)?;
+            let plan = plan(call.context, draft.image(), topic, &mut partitions_left, rng)?;
             allowance.take(plan.replicas.len())?;
             Ok(draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)))
         });
@@ -182,18 +176,21 @@ pub(super) fn plan(
     context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
-    partition_budget: &mut usize,
+    partitions_left: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     check_name(image, &topic.name)?;
     check_case(context, image, &topic.name)?;
     let configs = check_configs(context, image, topic)?;
+    let limits = Limits::new(context, image);
     let replicas = if topic.assignments.is_empty() {
-        place(context, image, topic, *partition_budget, rng)?
+        place(context, Placement::new(image).within(&limits), topic, *partitions_left, rng)?
     } else {
-        manual_assignment(image, topic, *partition_budget)?
+        manual_assignment(image, topic, *partitions_left)?
     };
-    *partition_budget -= replicas.len();
+    // Rejected partitions count too, which bounds the placement work of one request.
+    *partitions_left -= replicas.len();
+    limits.check_partitions(&topic.name, 0, &replicas)?;
     let replication_factor = replicas.first().map_or(0, Vec::len);
     let warning = configs
         .get(topic::MIN_INSYNC_REPLICAS.name())
@@ -291,9 +288,9 @@ fn check_configs(
 
 fn place(
     context: &DecisionContext<'_>,
-    image: &MetadataImage,
+    mut placement: Placement,
     topic: &CreatableTopic,
-    partition_budget: usize,
+    partitions_left: usize,
     rng: &mut impl Rng,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     let partition_count = match topic.num_partitions {
@@ -312,18 +309,17 @@ fn place(
         }
         factor => i32::from(factor),
     };
-    let mut placement = Placement::new(image);
     if let Some(problem) = placement.problem(replication_factor as usize) {
         return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
     }
-    check_limits(partition_count as usize, replication_factor as usize, partition_budget)?;
+    check_limits(partition_count as usize, replication_factor as usize, partitions_left)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
 }
 
 fn manual_assignment(
     image: &MetadataImage,
     topic: &CreatableTopic,
-    partition_budget: usize,
+    partitions_left: usize,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     if topic.replication_factor != -1 {
         let message = "A manual partition assignment was specified, but replication factor was not set to -1.";
@@ -336,7 +332,7 @@ fn manual_assignment(
     check_limits(
         topic.assignments.len(),
         topic.assignments.first().map_or(0, |first| first.broker_ids.len()),
-        partition_budget,
+        partitions_left,
     )?;
     let invalid = |message: String| rejection(ErrorCode::InvalidReplicaAssignment, message);
     let mut by_partition = BTreeMap::new();

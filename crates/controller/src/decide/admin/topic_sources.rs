@@ -19,6 +19,7 @@ use crate::decide::brokers::producer_ids::raise_to;
 use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{check_limits, first_state};
 use crate::decide::partitions::deleted;
+use crate::decide::partitions::limits::Limits;
 
 /// The limit for a restored partition's leader epoch. A billion more elections fit before the epoch overflows.
 const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
@@ -37,7 +38,7 @@ pub(super) fn create(
     draft: &mut Draft,
     topic: &CreatableTopic,
     source: &TopicSource,
-    partition_budget: &mut usize,
+    partitions_left: &mut usize,
     allowance: &mut Allowance,
     rng: &mut impl Rng,
 ) -> Result<TopicId, RequestError> {
@@ -60,9 +61,9 @@ pub(super) fn create(
         return Ok(topic_id);
     }
     match source {
-        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, partition_budget, allowance)?,
+        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, partitions_left, allowance)?,
         TopicSource::Backup(restored) => {
-            let plan = plan(call.context, draft.image(), topic, partition_budget, rng)?;
+            let plan = plan(call.context, draft.image(), topic, partitions_left, rng)?;
             check_restored(draft.image(), restored, &plan)?;
             allowance.take(plan.replicas.len())?;
             raise_to(draft, restored.next_producer_id)?;
@@ -81,7 +82,7 @@ fn undelete(
     draft: &mut Draft,
     name: &str,
     topic_id: TopicId,
-    partition_budget: &mut usize,
+    partitions_left: &mut usize,
     allowance: &mut Allowance,
 ) -> Result<(), RequestError> {
     let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
@@ -110,9 +111,10 @@ fn undelete(
     check_tiering(call.context, draft.image(), &Settings::new(), &kept.settings)?;
     deleted::check_holders(call.context, &kept)?;
     let partitions = kept.topic.partitions.len();
-    check_limits(partitions, 1, *partition_budget)?;
+    check_limits(partitions, 1, *partitions_left)?;
+    Limits::new(call.context, draft.image()).check_undelete(name, &kept.topic)?;
     allowance.take(partitions)?;
-    *partition_budget -= partitions;
+    *partitions_left -= partitions;
     draft.as_one_entry(|draft| deleted::undelete_topic(call.context, draft, &kept, name.into()));
     Ok(())
 }

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Generations, LogSummary};
+use raftsman_metadata::{Generations, LogSummary, NodeLimits};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::fitness::Fitness;
@@ -18,6 +18,10 @@ pub trait BrokerReports {
     /// Whether the broker is down after a failure: this controller saw it fenced without a controlled shutdown, and it
     /// has not been unfenced since.
     fn has_failed(&self, broker: BrokerId) -> bool;
+    /// Returns the limits that a broker or controller has reported. By default there are none.
+    fn limits(&self, _node: BrokerId) -> Option<NodeLimits> {
+        None
+    }
     /// The brokers' full disks and broken links. By default there are none.
     fn fitness(&self) -> &Fitness {
         static FIT: Fitness = Fitness { full: BTreeSet::new(), broken: BTreeSet::new(), unconfirmed: BTreeSet::new() };

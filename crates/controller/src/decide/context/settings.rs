@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_metadata::{ScramUsers, StaticSettings};
+use raftsman_metadata::{NodeLimits, ScramUsers, StaticSettings};
 use raftsman_quota::Window;
 use raftsman_sasl::TokenKey;
 
@@ -29,6 +29,8 @@ pub struct ClusterSettings {
     /// The SCRAM users that a new cluster starts with. They are ignored once the cluster is formed.
     pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
+    /// This node's limits on new partitions.
+    pub limits: NodeLimits,
     /// All settings in server.properties, by name. When a topic's settings are validated, these supply defaults for
     /// the values that the topic does not set.
     pub file: StaticSettings,
@@ -49,6 +51,7 @@ impl Default for ClusterSettings {
             quota_window: Window::default(),
             initial_users: ScramUsers::new(),
             tokens: TokenSettings::default(),
+            limits: NodeLimits::default(),
             file: StaticSettings::new(),
         }
     }

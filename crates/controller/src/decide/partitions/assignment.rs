@@ -18,14 +18,14 @@ const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 /// The maximum number of replicas of a partition. Kafka stores the replication factor in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
-/// Checks that the partitions and replicas that a request adds to a topic are within the limits. `partition_budget` is
+/// Checks that the partitions and replicas that a request adds to a topic are within the limits. `partitions_left` is
 /// the number of partitions that the request may still create.
 pub(in crate::decide) fn check_limits(
     partitions: usize,
     replication_factor: usize,
-    partition_budget: usize,
+    partitions_left: usize,
 ) -> Result<(), RequestError> {
-    let message = if partitions > partition_budget {
+    let message = if partitions > partitions_left {
         format!(
             "Excessively large number of partitions per request: the maximum is {MAX_PARTITIONS_PER_REQUEST}; spread \
              them over more requests."

@@ -18,6 +18,7 @@ use raftsman_settings::node;
 use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
+use super::limits::Limits;
 use super::reassignment::{cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
@@ -208,6 +209,7 @@ fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMo
     if before.replicas != proposal.before || before.is_moving() || !proposal.after.iter().all(can_hold) {
         return None;
     }
+    Limits::new(context, image).check_move(&topic.name, before, &proposal.after).ok()?;
     let after = start_reassignment(image, &topic, before, &proposal.after);
     let after = maybe_complete_reassignment(context, draft, &topic, index, after);
     let at = TopicPartition { topic: topic.name.clone(), partition: index };

@@ -9,6 +9,7 @@ pub(super) mod deleted;
 pub(super) mod election;
 #[cfg(test)]
 mod election_tests;
+pub(super) mod limits;
 pub(super) mod outage;
 pub(super) mod placement;
 pub(super) mod reassignment;

@@ -9,6 +9,8 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::BrokerId;
 use rand::Rng;
 
+use super::limits::Limits;
+
 /// Places partitions so that each topic's leaders and replicas are spread evenly.
 pub(in crate::decide) struct Placement {
     candidates: Vec<Candidate>,
@@ -20,6 +22,8 @@ struct Candidate {
     active: bool,
     leaders: u32,
     replicas: u32,
+    /// How many more replicas the broker gets before others are preferred.
+    spare: u64,
     /// A random number that breaks ties between candidates. It is regenerated for each partition, so that a broker
     /// shares partitions with many other brokers. If the broker fails, its load is then spread widely.
     tiebreaker: u64,
@@ -39,10 +43,17 @@ impl Placement {
                 active: broker.state == BrokerState::Unfenced && !image.is_in_maintenance(broker.id),
                 leaders: 0,
                 replicas: 0,
+                spare: u64::MAX,
                 tiebreaker: 0,
             })
             .collect();
         Placement { candidates }
+    }
+
+    /// Avoids brokers that are close to their partition budgets, as far as the spread over racks allows.
+    pub fn within(mut self, limits: &Limits<'_>) -> Placement {
+        self.candidates.iter_mut().for_each(|candidate| candidate.spare = limits.spare_replicas(candidate.id));
+        self
     }
 
     /// Returns Kafka's error message if a partition with this replication factor cannot be placed.
@@ -86,10 +97,11 @@ impl Placement {
                 let leaders = if is_leader { c.leaders } else { 0 };
                 // If two brokers have equally many replicas, prefer the one that leads more partitions. The other one
                 // will soon be chosen as a leader, which gives it another replica anyway.
-                (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
+                (!c.active, in_rack, c.spare == 0, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };
             best.replicas += 1;
+            best.spare = best.spare.saturating_sub(1);
             best.leaders += u32::from(is_leader);
             *racks.entry(best.rack.clone()).or_default() += 1;
             replicas.push(best.id);

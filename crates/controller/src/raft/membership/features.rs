@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataImage, features};
-use raftsman_types::CollectMap;
+use raftsman_metadata::{MetadataImage, NodeLimits, features};
+use raftsman_types::{BrokerId, CollectMap};
 
 use crate::decide::Controllers;
 use crate::raft::quorum::Quorum;
@@ -37,6 +37,16 @@ impl Quorum {
             }
         }
         Controllers(reports)
+    }
+
+    /// Returns the limits of this controller, and of the other members that respond.
+    pub async fn survey_limits(&self) -> Vec<(BrokerId, NodeLimits)> {
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let others = membership.nodes().filter(|(_, node)| node.node_id != self.node_id());
+        let addresses: BTreeSet<String> = others.map(|(_, node)| self.address_book.address_of(node)).collect();
+        let responses = self.describe(addresses).await;
+        let members = responses.iter().filter(|response| membership.get_node(&response.raft_id).is_some());
+        members.map(|member| (member.node.node_id, member.limits)).chain([(self.node_id(), self.limits)]).collect()
     }
 
     /// Watches the metadata, and stops this controller if a feature is finalized at a level that it does not support.

@@ -161,6 +161,7 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            limits: Default::default(),
             log: LogReport::default(),
             listed: [].into(),
         };

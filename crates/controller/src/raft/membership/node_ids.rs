@@ -97,6 +97,7 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            limits: Default::default(),
             log: LogReport::default(),
             listed: listed(&[1, 2, 3]).into_keys().collect(),
         }

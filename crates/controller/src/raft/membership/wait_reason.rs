@@ -159,6 +159,7 @@ mod tests {
             cluster_id: None,
             leader: None,
             features: Vec::new(),
+            limits: Default::default(),
             log: LogReport::default(),
             listed: [1, 2, 3].map(BrokerId).into(),
         }

@@ -2,6 +2,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_metadata::NodeLimits;
 use raftsman_metadata::features::FeatureRange;
 use raftsman_rpc::{features_from_pb, raft as pb};
 use raftsman_types::BrokerId;
@@ -36,6 +37,7 @@ pub(in crate::raft) struct Description {
     pub listed: BTreeSet<BrokerId>,
     /// The supported features. Empty if the controller's release does not report them.
     pub features: Vec<FeatureRange>,
+    pub limits: NodeLimits,
     /// The state of the controller's log. Empty if its release does not report it.
     pub log: LogReport,
 }
@@ -54,6 +56,7 @@ impl Description {
             leader: member.leader.as_ref().and_then(|leader| member_from_pb(Some(leader)).ok()),
             listed: member.listed_voters.iter().copied().map(BrokerId).collect(),
             features: features_from_pb(&member.features).ok()?,
+            limits: member.limits.unwrap_or_default().into(),
             log: member.log.as_ref().map(LogReport::from).unwrap_or_default(),
         })
     }

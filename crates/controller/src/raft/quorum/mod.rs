@@ -87,6 +87,7 @@ pub(crate) struct Quorum {
     process_id: u64,
     pub authorizer: Authorizer,
     pub(super) initial_users: ScramUsers,
+    pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
@@ -200,6 +201,7 @@ impl Quorum {
             process_id: rand::random::<u64>().max(1),
             authorizer: config.authorizer.clone(),
             initial_users: config.defaults.initial_users.clone(),
+            limits: config.defaults.limits,
             changing_voters: tokio::sync::Mutex::default(),
             in_other_clusters: Mutex::default(),
             election: Election::new(),

@@ -43,6 +43,7 @@ fn peer(raft_id: RaftId, end: u64, change: impl FnOnce(&mut LogReport)) -> Descr
         leader: None,
         listed: [].into(),
         features: Vec::new(),
+        limits: Default::default(),
         log,
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_controller::decide::{BrokerReports, Fitness, ReportedLog};
-use raftsman_metadata::{Generations, LogSummary};
+use raftsman_metadata::{Generations, LogSummary, NodeLimits};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
 use super::directory;
@@ -14,6 +14,7 @@ use crate::transcripts::{number, numbers};
 #[derive(Default)]
 pub struct Reports {
     pub fitness: Fitness,
+    pub limits: BTreeMap<BrokerId, NodeLimits>,
     /// Each broker's report about its log. The same report is used for every partition. `None` simulates that all
     /// brokers reported identical logs long ago.
     pub logs: Option<BTreeMap<BrokerId, ReportedLog>>,
@@ -80,6 +81,10 @@ impl BrokerReports for Reports {
 
     fn generations(&self, broker: BrokerId) -> Option<&Generations> {
         self.generations.get(&broker)
+    }
+
+    fn limits(&self, node: BrokerId) -> Option<NodeLimits> {
+        self.limits.get(&node).copied()
     }
 
     fn has_failed(&self, broker: BrokerId) -> bool {

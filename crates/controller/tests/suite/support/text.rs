@@ -79,6 +79,7 @@ pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
             format!("SetGenerations {broker} {:?}", Vec::from_iter(generations.values()))
         }
         MetadataRecord::SetDemotion { broker, demotion } => format!("SetDemotion {broker} {demotion:?}"),
+        MetadataRecord::SetNodeLimits { node, limits } => format!("SetNodeLimits {node} {limits:?}"),
         MetadataRecord::SetMaintenance { node, is_on } => format!("SetMaintenance {node} {is_on}"),
         MetadataRecord::SetBrokenLinks(links) => format!("SetBrokenLinks {links:?}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("UnregisterBroker {broker}"),

@@ -12,6 +12,15 @@ settings! {
         "Length of a sample window for controller mutation quotas."
     CLIENT_QUOTA_CALLBACK_CLASS: String = "client.quota.callback.class", CLASS, none, AtStart, Idle;
         "Class that determines client quotas."
+    PARTITIONS_MAX_BYTES: i64 = "partitions.max.bytes", long(-1), "-1", Running, Live WhereSet;
+        "Estimated memory for a node's replicas and the metadata of all topics. Beyond it, new partitions are \
+         rejected. -1 derives it from the memory limit."
+    TOPIC_MIN_REPLICATION_FACTOR: i32 = "topic.min.replication.factor", int(1), none, ClusterWide, Live WhereSet;
+        "Minimum replication factor of new partitions and reassignments. Without a dynamic value, the highest value \
+         of any node applies."
+    TOPIC_MAX_PARTITIONS: i32 = "topic.max.partitions", int(1), none, ClusterWide, Live WhereSet;
+        "Maximum partition count of a new or growing topic. Without a dynamic value, the lowest value of any node \
+         applies."
     CREATE_TOPIC_POLICY_CLASS_NAME: String = "create.topic.policy.class.name", CLASS, none, AtStart, Idle;
         "Policy class that validates topic creation."
     ALTER_CONFIG_POLICY_CLASS_NAME: String = "alter.config.policy.class.name", CLASS, none, AtStart, Idle;

@@ -24,7 +24,7 @@ pub(super) struct LinkChange<'a> {
     pub name: Arc<str>,
     pub link: Link,
     /// How many more partitions the request may create.
-    pub partition_budget: usize,
+    pub partitions_left: usize,
     response: AlterLinkResponse,
 }
 
@@ -32,7 +32,7 @@ impl<'a> LinkChange<'a> {
     pub fn new(call: &'a Call<'a>, name: &str, link: Link) -> LinkChange<'a> {
         let draft = Draft::new(call.context.image);
         let response = AlterLinkResponse::default();
-        LinkChange { call, draft, name: name.into(), link, partition_budget: MAX_PARTITIONS_PER_REQUEST, response }
+        LinkChange { call, draft, name: name.into(), link, partitions_left: MAX_PARTITIONS_PER_REQUEST, response }
     }
 
     /// Returns the link or mirror epoch that follows `epoch`. The result is at least the next `MetadataImage::version`,

@@ -152,7 +152,7 @@ impl LinkChange<'_> {
                 .map_or(-1, |it| target_replicas(it).len() as i16),
             ..Default::default()
         };
-        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.partition_budget, rng)?;
+        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.partitions_left, rng)?;
         replaced.iter().for_each(|old| deleted::delete(context, &mut self.draft, old));
         let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
         create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
@@ -178,7 +178,13 @@ impl LinkChange<'_> {
         if source.partitions > present {
             let count = source.partitions.min(present + MAX_PARTITIONS_PER_REQUEST as i32);
             let wanted = CreatePartitionsTopic { name: source.name.clone(), count, assignments: None };
-            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.partition_budget, rng)?;
+            let (_, added) = create_partitions::plan(
+                self.call.context,
+                self.draft.image(),
+                &wanted,
+                &mut self.partitions_left,
+                rng,
+            )?;
             for (partition, replicas) in (present..).zip(added) {
                 create(&mut self.draft, topic.id, &topic.name, partition, replicas);
             }
