@@ -8,6 +8,7 @@
 pub mod api;
 mod audit;
 mod broker;
+pub mod budgets;
 pub mod cluster;
 pub mod config;
 pub mod coordinator;

@@ -7,6 +7,7 @@ use raftsman_types::{StableSort, listed};
 
 use self::Severity::{Critical, Problem, Unknown, Warning};
 use crate::Report;
+use crate::budgets::EXHAUSTED;
 use crate::quorum::Quorum;
 use crate::report::STALE;
 
@@ -86,6 +87,7 @@ impl Report {
     fn broker_rows(&self) -> Vec<Row> {
         let (lost, others): (Vec<_>, Vec<_>) =
             self.integrity.problems.iter().cloned().partition(|line| line.starts_with("Unrecoverable:"));
+        let (budgets, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|line| line.starts_with(EXHAUSTED));
         let (corrupt, mut unchecked): (Vec<_>, _) = others.into_iter().partition(|line| line.starts_with("Corrupt:"));
         let mut links = self.links.errors.clone();
         unchecked.extend(links.pop_if(|line| line.starts_with("Links unknown:")));
@@ -102,6 +104,7 @@ impl Report {
             ("failed", Problem, "A log directory has failed".into(), self.directories.failed.clone()),
             ("addresses", Problem, "An address does not lead to its node".into(), self.nodes.problems.clone()),
             ("corrupt", Problem, "Corrupt records await repair".into(), corrupt),
+            ("budgets", Problem, "A broker has no room for new clients".into(), budgets),
             ("deletion", Problem, "Deletion needs attention".into(), self.deletion.problems.clone()),
             ("links", Problem, "A cluster link needs attention".into(), links),
             ("unchecked", Problem, "Some checks got no result".into(), unchecked),

@@ -9,6 +9,7 @@ use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse,
 use raftsman_types::{CollectMap, ErrorCode, listed_of, size, span};
 use tokio::time::{Instant, timeout_at};
 
+use super::budgets;
 use super::nodes::is_reachable;
 
 const RANGES_PER_NODE: usize = 10;
@@ -99,6 +100,10 @@ impl Integrity {
         self.problems.extend(shown.iter().map(|range| describe_range(id, range, connection_flags)));
         let more = i64::from(node.corrupt_count) - shown.len() as i64;
         self.problems.extend((more > 0).then(|| format!("Corrupt: {more} more ranges on node {id}")));
+        for budget in &node.budgets {
+            let lines = if budget.is_exceeded { &mut self.problems } else { &mut self.notes };
+            lines.extend(budgets::describe(id, budget));
+        }
         if node.found_count > 0 {
             let (found, repaired) = (node.found_count, node.repaired_count);
             self.notes.push(format!("Repairs: {repaired} of {found} segments on node {id} since its start"));

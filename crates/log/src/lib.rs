@@ -116,7 +116,7 @@ pub use log::{
     SegmentTime, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
-pub use producer::{ActiveProducer, TransactionMarker};
+pub use producer::{ActiveProducer, PRODUCER_BYTES, ProducerBudget, ProducerCounts, TransactionMarker};
 pub use raftsman_records::TimestampType;
-pub use repair::{CopiedRange, RepairedSegment, SegmentRepair, last_salvageable_batch, salvage};
+pub use repair::{CopiedRange, QuarantinedSegment, RepairedSegment, SegmentRepair, last_salvageable_batch, salvage};
 pub use tail_cache::CacheBudget;

@@ -76,6 +76,8 @@ pub struct ReplicaConfig {
     pub tail_cache_bytes: usize,
     /// The total size, over all partitions, of batches that may wait in memory to be written to their segments.
     pub deferred_bytes: usize,
+    /// The memory for the producer state of all partitions (`producer.ids.max.bytes`).
+    pub producer_budget: Arc<raftsman_log::ProducerBudget>,
     /// The maximum size of each log directory's journal (`log.journal.bytes`, not a Kafka setting). 0 disables the
     /// journal.
     pub journal_bytes: u64,
@@ -157,6 +159,7 @@ impl ReplicaConfig {
             mover_threads: None,
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,
+            producer_budget: Arc::default(),
             journal_bytes: 64 << 20,
             remote: None,
             deletion_guard: None,

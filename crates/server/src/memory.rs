@@ -52,10 +52,6 @@ pub(crate) fn check_budgets(config: &ServerConfig, budgets: &MemoryBudgets) {
 }
 
 fn total(budgets: &MemoryBudgets, has_bucket: bool, has_registry: bool, has_proxy: bool) -> usize {
-    let MemoryBudgets { requests, responses, recent_batches, pending_appends, compaction, http_responses, .. } =
-        *budgets;
-    let always =
-        [budgets.replication, requests, responses, recent_batches, pending_appends, compaction, http_responses];
     let optional = [
         (has_bucket, budgets.remote_cache),
         (has_bucket, budgets.uploads),
@@ -63,7 +59,7 @@ fn total(budgets: &MemoryBudgets, has_bucket: bool, has_registry: bool, has_prox
         (has_proxy, budgets.proxy_requests),
     ];
     let optional = optional.into_iter().filter_map(|(is_used, bytes)| is_used.then_some(bytes));
-    always.into_iter().chain(optional).fold(0, usize::saturating_add)
+    optional.fold(budgets.buffers(), usize::saturating_add)
 }
 
 #[cfg(test)]
@@ -87,6 +83,11 @@ mod tests {
     }
 
     #[test]
+    fn client_state_gets_the_memory_that_is_left() {
+        assert_eq!([128, 256, 512, 2048, 8192].map(|mib| with(&[], mib).client_state() / MIB), [4, 8, 26, 134, 1024]);
+    }
+
+    #[test]
     fn the_memory_for_batches_grows_with_a_large_machine() {
         for (gib, expected) in [(1, [32, 32, 32]), (8, [64, 64, 256]), (128, [256, 512, 512]), (999, [1024, 1024, 512])]
         {
@@ -104,7 +105,7 @@ mod tests {
             ("remote.log.manager.copier.thread.pool.size", "3"),
         ];
         let MemoryBudgets { requests, responses, compaction, remote_cache, uploads, .. } = with(&given, 512);
-        assert_eq!([requests, responses, compaction], [128 * MIB, 1_000_000, 128 * MIB]);
+        assert_eq!([requests, responses, compaction], [96 * MIB, 1_000_000, 128 * MIB]);
         assert_eq!([remote_cache, uploads], [32 * MIB, 96 * MIB]);
     }
 }

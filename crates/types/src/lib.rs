@@ -4,6 +4,7 @@
 //! The crate does no I/O and reads no clock. A type belongs here only if two crates use it.
 
 mod backoff;
+mod budget;
 mod caller;
 mod counter;
 mod epochs;
@@ -22,6 +23,7 @@ pub mod version;
 mod wait_log;
 
 pub use backoff::Backoff;
+pub use budget::{BudgetCharge, StateBudget};
 pub use caller::{Caller, Principal};
 pub use counter::{Counter, Histogram};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};

@@ -1,3 +1,4 @@
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use raftsman_link::LinkService;
@@ -35,6 +36,8 @@ pub struct Context<S = BrokerState> {
     pub produced: Arc<ProduceHistory>,
     /// The connection's share sessions.
     pub share: Arc<ShareConnection>,
+    /// Whether the client has closed the connection.
+    pub is_closed: Arc<AtomicBool>,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
@@ -49,6 +52,7 @@ impl Context {
     pub fn request_context(&self, version: i16) -> RequestContext {
         RequestContext {
             version,
+            principal: self.caller.principal.clone(),
             client_id: self.caller.client_id.as_deref().map(Str::copy_from).unwrap_or_default(),
             client_host: Str::from(format!("/{}", self.peer.address.ip())),
         }

@@ -7,6 +7,10 @@ pub struct MemoryBudgets {
     pub requests: usize,
     /// `queued.max.response.bytes`.
     pub responses: usize,
+    /// Requests that wait in the kernel's receive buffers.
+    pub receive_buffers: usize,
+    /// Page cache that zero-copy responses keep the kernel from reclaiming.
+    pub pinned_pages: usize,
     pub recent_batches: usize,
     /// The memory for appended batches that have not been written to their segments yet.
     pub pending_appends: usize,
@@ -35,6 +39,21 @@ impl MemoryBudgets {
     pub const MAX_HTTP_RESPONSES: usize = 128 * MIB;
     pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
+    /// The default for each of the four budgets of client state: producer IDs, transactional IDs, groups and offsets.
+    /// They share the memory that is left after the default buffers, an eighth for partitions, and the process itself.
+    pub fn client_state(&self) -> usize {
+        let Some(limit) = self.limit else { return 1024 * MIB };
+        let others = MemoryBudgets::within(self.limit).buffers() + limit / 8 + 40 * MIB;
+        (limit.saturating_sub(others) / 4).min(limit / 8).max(4 * MIB)
+    }
+
+    /// The sum of the buffers that every broker has.
+    pub fn buffers(&self) -> usize {
+        let logs = [self.recent_batches, self.pending_appends, self.replication, self.compaction];
+        let network = [self.requests, self.responses, self.http_responses, self.receive_buffers, self.pinned_pages];
+        network.into_iter().chain(logs).fold(0, usize::saturating_add)
+    }
+
     /// Returns the default budgets for a memory limit. If the limit is at least 512 MiB, the budgets add up to at most
     /// 31/32 of the limit.
     pub fn within(limit: Option<usize>) -> MemoryBudgets {
@@ -46,8 +65,10 @@ impl MemoryBudgets {
         let batches = |divisor: usize| part(32, 1, 64).max((limit.unwrap_or(0) / divisor).min(1024 * MIB));
         MemoryBudgets {
             limit,
-            requests: part(4, 16, 512),
+            requests: (3 * part(16, 1, 512)).clamp(16 * MIB, 512 * MIB),
             responses: part(8, 8, 512),
+            receive_buffers: part(32, 4, 4096),
+            pinned_pages: part(32, 4, 4096),
             recent_batches: batches(512),
             pending_appends: batches(256),
             replication: part(32, 1, 512),

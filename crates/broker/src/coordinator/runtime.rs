@@ -20,6 +20,7 @@ use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
 use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, moves};
+use crate::budgets::ClientBudgets;
 
 /// The maximum number of coordinator partitions that are loaded from their logs concurrently.
 const MAX_CONCURRENT_LOADS: usize = 2;
@@ -52,6 +53,7 @@ pub(super) struct Runtime<M: Machine> {
     pub shards_changed: Notify,
     pub loads: Semaphore,
     pub metrics: CoordinatorMetrics,
+    pub budgets: Arc<ClientBudgets>,
     message_max_bytes: usize,
     limits: RwLock<Limits>,
     incidents: Mutex<IncidentLog>,
@@ -69,6 +71,7 @@ pub(super) struct RuntimeConfig {
     pub response_timeout: Duration,
     /// `message.max.bytes` from `server.properties`. The topic's configuration may override it.
     pub message_max_bytes: usize,
+    pub budgets: Arc<ClientBudgets>,
 }
 
 impl<M: Machine> Runtime<M> {
@@ -92,6 +95,7 @@ impl<M: Machine> Runtime<M> {
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
             incidents: Mutex::default(),
             metrics: CoordinatorMetrics::default(),
+            budgets: config.budgets,
             broker_id: config.broker_id,
             response_timeout: config.response_timeout,
             clock,

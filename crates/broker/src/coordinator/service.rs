@@ -60,6 +60,7 @@ impl CoordinatorService {
             broker_id: config.node_id,
             response_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
             message_max_bytes: config.message_max_bytes,
+            budgets: config.budgets.clone(),
         };
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {

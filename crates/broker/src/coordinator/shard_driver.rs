@@ -135,6 +135,12 @@ impl<M: Machine> ShardDriver<M> {
             client_id: request_context.client_id.clone(),
             client_host: request_context.client_host.clone(),
         };
+        if let Phase::Active(shard) = &inner.phase
+            && let Some(demand) = shard.demand(&origin, request)
+            && let Err(error) = self.runtime.budgets.admit(&demand, request_context)
+        {
+            return Ok(Err(error));
+        }
         let (sender, mut receiver) = oneshot::channel();
         inner.waiting.insert(id, sender);
         let mut step = || self.step(&mut inner, Event::Request(&origin, request));
@@ -253,7 +259,8 @@ impl<M: Machine> ShardDriver<M> {
         }
         let image = self.runtime.image();
         let gone = gone_topics(M::topics(stored.state()), &image);
-        inner.phase = Phase::Active(Box::new(Shard::load(self.runtime.config.clone(), stored, self.runtime.now())));
+        let (config, budgets) = (self.runtime.config.clone(), self.runtime.budgets.coordinators.clone());
+        inner.phase = Phase::Active(Box::new(Shard::load(config, budgets, stored, self.runtime.now())));
         self.runtime.shards_changed.notify_waiters();
         self.step(&mut inner, Event::TopicsChanged(&image));
         if !gone.is_empty() {

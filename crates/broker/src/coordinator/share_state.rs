@@ -40,6 +40,7 @@ impl ShareStateService {
             broker_id: config.node_id,
             response_timeout: config.share.write_timeout,
             message_max_bytes: config.message_max_bytes,
+            budgets: config.budgets.clone(),
         };
         let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
         let runtime = Runtime::new(shell, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));

@@ -223,7 +223,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         rng: StdRng,
     ) -> SteppedCoordinator<M> {
         let log = Arc::new(replicas.manager().clone());
-        let shared = RuntimeConfig { broker_id, response_timeout, message_max_bytes };
+        let shared = RuntimeConfig { broker_id, response_timeout, message_max_bytes, budgets: Arc::default() };
         let runtime = Runtime::new(Shell::stepped(rng), log, config, shared, clock);
         SteppedCoordinator { runtime, loads: Vec::new(), commits: Vec::new(), calls: Vec::new() }
     }

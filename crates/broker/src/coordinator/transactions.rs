@@ -73,6 +73,7 @@ impl TransactionService {
             broker_id: own_id,
             response_timeout: RESPONSE_TIMEOUT,
             message_max_bytes: config.message_max_bytes,
+            budgets: config.budgets.clone(),
         };
         let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
         let machine = config.transactions.machine.clone();

@@ -13,7 +13,10 @@ pub struct ShareConnection {
 
 impl ShareConnection {
     pub(super) fn remember(&self, service: &ShareService, member: Member, id: u64) {
-        self.sessions.lock().insert(member, (service.clone(), id));
+        let mut sessions = self.sessions.lock();
+        if sessions.insert(member, (service.clone(), id)).is_none() {
+            sessions.retain(|member, (service, id)| service.0.sessions.is_open(member, *id));
+        }
     }
 }
 

@@ -131,8 +131,13 @@ impl ShareService {
         let leader_epoch = self.0.shared.leader_epoch(at).ok_or(ErrorCode::NotLeaderOrFollower)?;
         let slot = self.slot(group, at, leader_epoch);
         let load = || Driver::load(&self.0.shared, group, at, leader_epoch, terms, &slot.previous);
-        let driver = slot.driver.get_or_try_init(load).await?;
-        Ok(Arc::clone(driver))
+        let driver = slot.driver.get_or_try_init(load).await.cloned();
+        if matches!(driver, Err(ErrorCode::ThrottlingQuotaExceeded)) {
+            // The share coordinator has no room for the partition, so it must not take memory here either.
+            drop(slot);
+            self.0.slots.lock().remove_unused(group, at);
+        }
+        driver
     }
 
     /// Loads a partition that a member has added to its session, or reloads it if the group's offsets were reset. A
@@ -252,6 +257,17 @@ impl ShareService {
 }
 
 impl Slots {
+    /// Removes a slot that has no driver, unless another request is loading one.
+    fn remove_unused(&mut self, group: &Str, at: TopicIdPartition) {
+        let Some(own) = self.by_group.get_mut(group) else { return };
+        if own.get(&at).is_some_and(|slot| Arc::strong_count(&slot.driver) == 1 && !slot.driver.initialized()) {
+            own.remove(&at);
+        }
+        if own.is_empty() {
+            self.by_group.remove(group);
+        }
+    }
+
     /// Frees the budget for waiting records that idle drivers use. The next driver reads these records from the log
     /// again. The slots stay, so that it does not restart backoffs that have ended.
     fn evict_idle(&mut self, now: Instant) {

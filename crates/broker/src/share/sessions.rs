@@ -17,6 +17,13 @@ pub struct Member {
     pub member: Str,
 }
 
+impl Member {
+    /// The part of the session limit that the member takes. Very long IDs count as several sessions.
+    fn slots(&self) -> usize {
+        1 + (self.group.len() + self.member.len()) / 512
+    }
+}
+
 /// The sessions of all members. `P` holds the partitions that a member fetches from.
 pub struct Sessions<P> {
     capacity: usize,
@@ -29,6 +36,7 @@ struct AllSessions<P> {
     /// Groups without sessions have no entry.
     groups: HashMap<Str, GroupActivity>,
     last_id: u64,
+    used_slots: usize,
 }
 
 #[derive(Default)]
@@ -67,13 +75,14 @@ impl<P: Default> Sessions<P> {
             return Err(ErrorCode::ShareSessionNotFound);
         }
         if epoch == FIRST {
-            if all.by_member.len() >= self.capacity {
+            if all.used_slots + member.slots() > self.capacity {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             all.last_id += 1;
             let session = Session { id: all.last_id, owner: principal.clone(), epoch: FIRST, partitions: P::default() };
             if all.by_member.insert(member.clone(), session).is_none() {
                 all.groups.entry(member.group.clone()).or_default().sessions += 1;
+                all.used_slots += member.slots();
             }
         }
         let session = all.by_member.get_mut(member).ok_or(ErrorCode::ShareSessionNotFound)?;
@@ -89,6 +98,10 @@ impl<P: Default> Sessions<P> {
         self.all.lock().by_member.get(member).filter(|session| session.owner == *principal).map(|session| session.id)
     }
 
+    pub fn is_open(&self, member: &Member, id: u64) -> bool {
+        self.all.lock().by_member.get(member).is_some_and(|session| session.id == id)
+    }
+
     /// Ends the member's session. Returns false if the member has none, or if `id` is given and is not the session's ID.
     pub fn remove(&self, member: &Member, id: Option<u64>) -> bool {
         let mut all = self.all.lock();
@@ -100,6 +113,7 @@ impl<P: Default> Sessions<P> {
             Some(group) if group.sessions > 1 => group.sessions -= 1,
             _ => drop(all.groups.remove(&member.group)),
         }
+        all.used_slots -= member.slots();
         let session = all.by_member.remove(member);
         // Unlock before `session` is dropped, because dropping its partitions takes the locks of their replicas.
         drop(all);
@@ -140,5 +154,8 @@ mod tests {
             assert!(sessions.remove(&member(name), None));
         }
         assert!(!sessions.has(&"g".into()));
+        let long = Member { group: "g".repeat(600).into(), member: "a".into() };
+        assert!(sessions.advance(&long, &Principal::Node, FIRST, count).is_ok());
+        assert_eq!(ask("c", FIRST), Err(ErrorCode::ShareSessionLimitReached));
     }
 }

@@ -101,18 +101,25 @@ pub struct Reports {
 #[derive(Debug)]
 struct Reported {
     reports: Reports,
+    bytes: usize,
     at: Instant,
     /// When the report expires.
     until: Instant,
 }
 
 /// The metrics that clients have sent to this broker.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct ClientMetrics {
+    max_bytes: usize,
     clients: Mutex<HashMap<Uuid, Reported>>,
 }
 
 impl ClientMetrics {
+    /// Creates a store that evicts the oldest reports beyond about `max_bytes`.
+    pub fn new(max_bytes: usize) -> ClientMetrics {
+        ClientMetrics { max_bytes, clients: Mutex::default() }
+    }
+
     /// Stores a client's report, or forgets the client if it is terminating.
     ///
     /// # Errors
@@ -135,6 +142,10 @@ impl ClientMetrics {
         }
         let codec = u8::try_from(compression).ok().and_then(Compression::from_id);
         let codec = codec.ok_or(ErrorCode::UnsupportedCompressionType)?;
+        if wanted.metrics.is_empty() {
+            // No subscription asks for this report.
+            return Ok(());
+        }
         // Limit the decompressed size too, because metrics compress well.
         let plain = decompress(codec, report, 8 * MAX_REPORT_BYTES).map_err(|_| ErrorCode::InvalidRecord)?;
         let points = decode(plain, MAX_POINTS).map_err(|_| ErrorCode::InvalidRecord)?;
@@ -149,15 +160,17 @@ impl ClientMetrics {
     fn keep(&self, client: &ReportingClient, interval: Duration, points: Vec<Point>) {
         let now = Instant::now();
         let mut clients = self.clients.lock();
-        if clients.len() >= MAX_CLIENTS && !clients.contains_key(&client.instance_id) {
-            clients.retain(|_, reported| reported.until > now);
-            let oldest = clients.iter().min_by_key(|(_, reported)| reported.at).map(|(id, _)| *id);
-            if let Some(oldest) = oldest.filter(|_| clients.len() >= MAX_CLIENTS) {
-                clients.remove(&oldest);
-            }
+        clients.retain(|id, reported| reported.until > now && *id != client.instance_id);
+        let bytes = client.client_id.len() + points.iter().map(Point::bytes).sum::<usize>();
+        let mut total = bytes + clients.values().map(|reported| reported.bytes).sum::<usize>();
+        while (clients.len() >= MAX_CLIENTS || total > self.max_bytes)
+            && let Some((&oldest, reported)) = clients.iter().min_by_key(|(_, reported)| reported.at)
+        {
+            total -= reported.bytes;
+            clients.remove(&oldest);
         }
         let reports = Reports { client_id: client.client_id.clone(), points: points.into() };
-        clients.insert(client.instance_id, Reported { reports, at: now, until: now + interval * MAX_MISSED });
+        clients.insert(client.instance_id, Reported { reports, bytes, at: now, until: now + interval * MAX_MISSED });
     }
 
     /// The latest report of each live client, by instance ID.
@@ -231,8 +244,21 @@ mod tests {
     }
 
     #[test]
+    fn only_wanted_reports_are_kept_and_only_within_the_memory_limit() {
+        let metrics = ClientMetrics::new(100_000);
+        for (image, kept) in [(wanting(&[]), 0), (wanting(&[&[("metrics", "*")]]), 3)] {
+            for id in 1..10 {
+                let client = ReportingClient { instance_id: Uuid([id; 16]), ..client(&"c".repeat(30_000)) };
+                let wanted = Subscription::of(&image, &client);
+                assert_eq!(metrics.push(&client, &wanted, (wanted.id, false), (0, &report())), Ok(()));
+            }
+            assert_eq!(metrics.reports().len(), kept);
+        }
+    }
+
+    #[test]
     fn the_last_report_of_each_client_is_kept_until_it_says_goodbye() {
-        let (metrics, client) = (ClientMetrics::default(), client("app"));
+        let (metrics, client) = (ClientMetrics::new(usize::MAX), client("app"));
         let wanted = Subscription::of(&wanting(&[&[("metrics", "*")]]), &client);
         let push = |id, is_last, codec| metrics.push(&client, &wanted, (id, is_last), (codec, &report()));
         assert_eq!(push(wanted.id ^ 1, false, 0), Err(ErrorCode::UnknownSubscriptionId));

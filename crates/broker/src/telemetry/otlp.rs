@@ -90,12 +90,24 @@ pub struct Point {
     pub is_counter: bool,
 }
 
+impl Point {
+    /// Estimates the point's memory.
+    pub(super) fn bytes(&self) -> usize {
+        let labels: usize = self.labels.iter().map(|(key, value)| 96 + key.len() + value.len()).sum();
+        512 + self.name.len() + labels
+    }
+}
+
+/// The memory for the points of one report. Each point repeats the report's common labels.
+const MAX_DECODED_BYTES: usize = 2 << 20;
+
 /// Decodes at most `limit` data points from a client's report.
 ///
 /// # Errors
 /// The bytes are not valid OTLP metrics.
 pub fn decode(report: Bytes, limit: usize) -> Result<Vec<Point>, prost::DecodeError> {
     let mut points = Vec::new();
+    let mut bytes = 0;
     for resource in MetricsData::decode(report)?.resource_metrics {
         let common = labels(resource.resource.map(|resource| resource.attributes).unwrap_or_default());
         for metric in resource.scope_metrics.into_iter().flat_map(|scope| scope.metrics) {
@@ -110,7 +122,12 @@ pub fn decode(report: Bytes, limit: usize) -> Result<Vec<Point>, prost::DecodeEr
                 let Some(value) = point.as_double.or(point.as_int.map(|value| value as f64)) else { continue };
                 let mut labels = labels(point.attributes);
                 labels.extend(common.clone());
-                points.push(Point { name: metric.name.clone(), labels, value, is_counter });
+                let point = Point { name: metric.name.clone(), labels, value, is_counter };
+                bytes += point.bytes();
+                if bytes > MAX_DECODED_BYTES {
+                    return Ok(points);
+                }
+                points.push(point);
             }
         }
     }

@@ -15,6 +15,7 @@ mod config;
 mod consumer;
 mod consumer_protocol;
 mod deleted_topics;
+mod demand;
 mod expiry;
 mod offsets;
 mod pace;
@@ -36,7 +37,7 @@ use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use crate::CoordinatorMetrics;
-use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
+use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, Record as _, RequestId};
 use classic::Group;
 pub use config::{Assignor, Bounded, ConsumerGroupConfig, CoordinatorConfig, ShareGroupConfig, StreamsGroupConfig};
 pub use consumer::Wait;
@@ -126,6 +127,18 @@ impl Machine for Groups {
 
     fn replay(state: &mut State, record: &Record) {
         state.replay(record);
+    }
+
+    fn footprint(state: &State, record: &Record) -> Option<(Budget, usize)> {
+        let (budget, group) = match record.subject() {
+            Subject::Members(group) => (Budget::Groups, group),
+            Subject::Offsets(group) => (Budget::Offsets, group),
+        };
+        Some((budget, state.bytes(&group, budget)))
+    }
+
+    fn demand(&self, state: &State, origin: &Origin, request: &Request) -> Option<Demand> {
+        self.demand_of(state, origin, request)
     }
 
     /// Builds the in-memory state of all stored groups. Each member's session timeout starts now.
@@ -254,7 +267,8 @@ impl Groups {
         } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
             self.start_streams_timers(ctx, id, group);
         } else if let Some(metadata) = &stored.metadata {
-            self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, ctx));
+            let group = self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, ctx));
+            group.update_charge(ctx.budgets);
         }
     }
 
@@ -292,7 +306,7 @@ impl Groups {
             Timer::Pending(member_id) => group.on_pending_timeout(ctx, member_id),
             Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics => {}
         }
-        self.forget_if_vacant(ctx.state, group_id);
+        self.settle_classic(ctx, group_id);
     }
 
     /// Whether a group of any type has this group id.
@@ -300,12 +314,14 @@ impl Groups {
         self.classic.contains_key(group_id) || state.group(group_id).is_some()
     }
 
-    /// Drops a classic group that has neither members nor a stored record.
-    fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
-        let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
+    /// Drops a classic group that has neither members nor a stored record. Otherwise updates its charge to the budget.
+    fn settle_classic(&mut self, ctx: &EventContext<'_>, group_id: &Str) {
+        let Some(group) = self.classic.get_mut(group_id) else { return };
+        group.update_charge(ctx.budgets);
+        let has_record = ctx.state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
         // A group whose generation is above 0 (`is_untouched` is false) is kept even without a stored record, because
         // the write of its first record may still be in flight.
-        if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
+        if !has_record && group.is_untouched() {
             self.classic.remove(group_id);
         }
     }

@@ -1,6 +1,7 @@
 use raftsman_protocol::messages::describe_groups::DescribedGroup;
 use raftsman_protocol::messages::heartbeat::HeartbeatResponse;
 use raftsman_protocol::messages::leave_group::LeaveGroupResponse;
+use raftsman_settings::node::GROUPS_MAX_BYTES;
 use raftsman_types::ErrorCode;
 
 use super::classic::{rejected_join, rejected_sync};
@@ -13,6 +14,9 @@ impl Request {
     /// The response to a request that failed as a whole.
     pub fn rejection(&self, version: i16, error: ErrorCode) -> Reply {
         let error = self.expected_error(error);
+        // A group that has too many members responds by itself, so here the error means that the budget is exhausted.
+        let message = (error == ErrorCode::GroupMaxSizeReached)
+            .then(|| format!("The coordinator has no room for more groups or members ({GROUPS_MAX_BYTES}).").into());
         match self {
             Request::JoinGroup(request) => Reply::JoinGroup(rejected_join(version, error, request.member_id.clone())),
             Request::SyncGroup(_) => Reply::SyncGroup(rejected_sync(error)),
@@ -35,20 +39,20 @@ impl Request {
                 ..DescribedGroup::default()
             })),
             Request::ConsumerGroupHeartbeat(..) => {
-                Reply::ConsumerGroupHeartbeat(Box::new(rejected_heartbeat(error, None)))
+                Reply::ConsumerGroupHeartbeat(Box::new(rejected_heartbeat(error, message)))
             }
             Request::DescribeConsumerGroup(group_id) => {
                 Reply::DescribeConsumerGroup(Box::new(rejected_description(group_id, error, None)))
             }
             Request::ShareGroupHeartbeat(_) => {
-                Reply::ShareGroupHeartbeat(Box::new(rejected_share_heartbeat(error, None)))
+                Reply::ShareGroupHeartbeat(Box::new(rejected_share_heartbeat(error, message)))
             }
             Request::DescribeShareGroup(group_id) => {
                 Reply::DescribeShareGroup(Box::new(rejected_share_description(group_id, error, None)))
             }
             Request::ShareGroupTopics(..) => Reply::ShareGroupTopics(Err(error)),
             Request::StreamsGroupHeartbeat(..) => {
-                Reply::StreamsGroupHeartbeat(Box::new(streams::rejected_heartbeat(error, None)))
+                Reply::StreamsGroupHeartbeat(Box::new(streams::rejected_heartbeat(error, message)))
             }
             Request::DescribeStreamsGroup(group_id) => {
                 Reply::DescribeStreamsGroup(Box::new(streams::rejected_description(group_id, error, None)))

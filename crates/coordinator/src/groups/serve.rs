@@ -40,7 +40,7 @@ impl Groups {
         self.dispatch(ctx, origin, request, rng);
         self.report_rebalance(ctx, origin, request, before);
         if let Some(group_id) = request.group_id() {
-            self.forget_if_vacant(ctx.state, group_id);
+            self.settle_classic(ctx, group_id);
         }
     }
 

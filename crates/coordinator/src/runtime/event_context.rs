@@ -1,5 +1,5 @@
 use super::deferred_responses::{DeferredResponses, Outgoing};
-use super::{Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
+use super::{Budgets, Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
 use crate::Incident;
 
 /// The context of one step, in which a state machine handles one event. It holds the step's inputs, and collects the
@@ -18,6 +18,8 @@ pub struct EventContext<'a, M: Machine> {
     pub deadlines: &'a mut Deadlines<M::Timer>,
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
+    /// The broker's budgets, to which a machine charges the state that is not stored.
+    pub budgets: &'a Budgets,
     deferred: &'a DeferredResponses<M>,
     /// The latest write from earlier steps that must be committed before this step's responses and calls are sent.
     depends_on: WriteId,
@@ -36,6 +38,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
         deferred: &'a DeferredResponses<M>,
         deadlines: &'a mut Deadlines<M::Timer>,
         max_record_bytes: usize,
+        budgets: &'a Budgets,
     ) -> EventContext<'a, M> {
         EventContext {
             now,
@@ -44,6 +47,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
             stored,
             deadlines,
             max_record_bytes,
+            budgets,
             deferred,
             depends_on: WriteId::default(),
             transaction: None,

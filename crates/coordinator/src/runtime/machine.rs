@@ -9,7 +9,7 @@ use raftsman_protocol::{DecodeError, EncodeError, Str};
 use raftsman_types::{ErrorCode, Uuid};
 use rand::Rng;
 
-use super::{Deadlines, EventContext};
+use super::{Budget, Deadlines, Demand, EventContext};
 use crate::CoordinatorMetrics;
 
 /// The state machine of one kind of coordinator. An instance holds the in-memory (not persisted) state of one
@@ -39,6 +39,16 @@ pub trait Machine: Debug + Sized + Send + 'static {
 
     /// Applies a record from the log to `state`. Cannot fail: a tombstone for an unknown key changes nothing.
     fn replay(state: &mut Self::State, record: &Self::Record);
+
+    /// Estimates the memory of the part of `state` that `record` changes, and names its budget.
+    fn footprint(_state: &Self::State, _record: &Self::Record) -> Option<(Budget, usize)> {
+        None
+    }
+
+    /// Estimates the memory that a request would add.
+    fn demand(&self, _state: &Self::State, _origin: &Origin, _request: &Self::Request) -> Option<Demand> {
+        None
+    }
 
     /// Creates the state machine after a partition is loaded. This method may set timers, but must not write records or
     /// send anything. To repeat a call that the previous coordinator left unfinished, set a timer that sends it.
@@ -97,6 +107,11 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     fn key(&self) -> Self::Key;
 
     fn subject(&self) -> Self::Subject;
+
+    /// Estimates the record's memory while its transaction is open. It counts towards [`Budget::Offsets`].
+    fn pending_bytes(&self) -> usize {
+        0
+    }
 
     /// Encodes the record's key and value for the log. A `None` value is a tombstone.
     ///

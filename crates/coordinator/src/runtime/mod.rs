@@ -11,6 +11,7 @@
 //! * If the log rejects a record whose change was already made in memory, the change is not undone step by step. The
 //!   machine drops its in-memory state of that group or transactional id, and rebuilds it from the stored state.
 
+mod budgets;
 mod deadlines;
 mod deferred_responses;
 mod event_context;
@@ -21,6 +22,7 @@ mod shard;
 mod stored;
 mod versioned;
 
+pub use budgets::{Budget, Budgets, Demand, Priority};
 pub use deadlines::Deadlines;
 pub use event_context::EventContext;
 pub use machine::{DeletedTopic, Input, Machine, Origin, Record, RecordError, RequestId};

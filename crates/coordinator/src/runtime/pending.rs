@@ -7,22 +7,30 @@ use super::Record;
 /// A sequence number that orders records as they appear in the log.
 pub(super) type Position = u64;
 
+/// The records are boxed, because a tree node has room for eleven and usually holds one.
+type ByProducer<R> = BTreeMap<ProducerId, (Position, Box<R>)>;
+
 /// The records of open transactions. Only a transaction's latest record for each key is kept, so memory use does not
 /// grow when a transaction rewrites the same keys.
 #[derive(Debug)]
 pub(super) struct Pending<R: Record> {
-    by_key: HashMap<R::Key, BTreeMap<ProducerId, (Position, R)>>,
+    by_key: HashMap<R::Key, ByProducer<R>>,
     keys: BTreeMap<ProducerId, Vec<R::Key>>,
     by_subject: HashMap<R::Subject, BTreeSet<ProducerId>>,
+    bytes: usize,
 }
 
 impl<R: Record> Default for Pending<R> {
     fn default() -> Pending<R> {
-        Pending { by_key: HashMap::new(), keys: BTreeMap::new(), by_subject: HashMap::new() }
+        Pending { by_key: HashMap::new(), keys: BTreeMap::new(), by_subject: HashMap::new(), bytes: 0 }
     }
 }
 
 impl<R: Record> Pending<R> {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
@@ -32,8 +40,12 @@ impl<R: Record> Pending<R> {
     }
 
     pub fn insert(&mut self, producer: ProducerId, position: Position, record: R) {
-        let earlier = self.by_key.entry(record.key()).or_default().insert(producer, (position, record.clone()));
-        if earlier.is_none() {
+        let earlier =
+            self.by_key.entry(record.key()).or_default().insert(producer, (position, Box::new(record.clone())));
+        self.bytes += record.pending_bytes();
+        if let Some((_, earlier)) = earlier {
+            self.bytes -= earlier.pending_bytes();
+        } else {
             self.keys.entry(producer).or_default().push(record.key());
             self.by_subject.entry(record.subject()).or_default().insert(producer);
         }
@@ -53,7 +65,7 @@ impl<R: Record> Pending<R> {
     pub fn of(&self, producer: ProducerId) -> impl Iterator<Item = (&R::Key, Position, &R)> {
         self.keys.get(&producer).into_iter().flatten().filter_map(move |key| {
             let (position, record) = self.by_key.get(key)?.get(&producer)?;
-            Some((key, *position, record))
+            Some((key, *position, &**record))
         })
     }
 
@@ -62,7 +74,7 @@ impl<R: Record> Pending<R> {
         let mut records: Vec<(Position, R)> = Vec::new();
         for key in self.keys.remove(&producer).unwrap_or_default() {
             let Some(by_producer) = self.by_key.get_mut(&key) else { continue };
-            records.extend(by_producer.remove(&producer));
+            records.extend(by_producer.remove(&producer).map(|(position, record)| (position, *record)));
             if by_producer.is_empty() {
                 self.by_key.remove(&key);
             }
@@ -74,6 +86,7 @@ impl<R: Record> Pending<R> {
                 self.by_subject.remove(&subject);
             }
         }
+        self.bytes -= records.iter().map(|(_, record)| record.pending_bytes()).sum::<usize>();
         records.sort_unstable_by_key(|(position, _)| *position);
         records
     }

@@ -2,13 +2,13 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{ErrorCode, MonotonicTime, ProducerId, WallTime};
+use raftsman_types::{BudgetCharge, ErrorCode, MonotonicTime, ProducerId, WallTime};
 use rand::Rng;
 
 use super::deferred_responses::{DeferredResponses, Outgoing};
 use super::{
-    Deadlines, DeletedTopic, EventContext, Input, Machine, Origin, Record, RequestId, Stored, TransactionEnd,
-    TransactionalProducer,
+    Budget, Budgets, Deadlines, DeletedTopic, Demand, EventContext, Input, Machine, Origin, Record, RequestId, Stored,
+    TransactionEnd, TransactionalProducer,
 };
 use crate::Incident;
 
@@ -88,6 +88,8 @@ pub struct Shard<M: Machine> {
     deferred: DeferredResponses<M>,
     in_flight: Option<InFlight<M>>,
     max_record_bytes: usize,
+    budgets: Arc<Budgets>,
+    charges: [BudgetCharge; Budget::ALL.len()],
 }
 
 /// The output of one state machine step, held until the driver reports whether the step's records were appended.
@@ -104,13 +106,31 @@ struct InFlight<M: Machine> {
 
 impl<M: Machine> Shard<M> {
     /// Creates a shard from the replayed log. All records in `stored` must be committed.
-    pub fn load(config: Arc<M::Config>, stored: Stored<M>, now: Now) -> Shard<M> {
+    pub fn load(config: Arc<M::Config>, budgets: Arc<Budgets>, stored: Stored<M>, now: Now) -> Shard<M> {
         let deferred = DeferredResponses::default();
         let mut deadlines = Deadlines::default();
-        let mut ctx = EventContext::new(now, &*config, &stored, &deferred, &mut deadlines, usize::MAX);
+        let mut ctx = EventContext::new(now, &*config, &stored, &deferred, &mut deadlines, usize::MAX, &budgets);
         let machine = M::load(&mut ctx);
         debug_assert!(ctx.records.is_empty() && ctx.outgoing.is_empty(), "loading only sets timers");
-        Shard { config, stored, machine, deadlines, deferred, in_flight: None, max_record_bytes: usize::MAX }
+        let charges = Budget::ALL.map(|budget| budgets.charge(budget));
+        let max_record_bytes = usize::MAX;
+        let mut shard =
+            Shard { config, stored, machine, deadlines, deferred, in_flight: None, max_record_bytes, budgets, charges };
+        shard.update_charges();
+        let loaded = Budget::ALL.into_iter().filter(|budget| shard.stored.bytes(*budget) > 0);
+        loaded.for_each(|budget| shard.budgets.inherit(budget));
+        shard
+    }
+
+    /// Returns the memory that a request would add, if any. The driver rejects the request unless [`Budgets::admits`] it.
+    pub fn demand(&self, origin: &Origin, request: &M::Request) -> Option<Demand> {
+        self.machine.demand(self.stored.state(), origin, request).filter(|demand| demand.bytes > 0)
+    }
+
+    fn update_charges(&mut self) {
+        for (budget, charge) in Budget::ALL.into_iter().zip(&mut self.charges) {
+            charge.set(self.stored.bytes(budget));
+        }
     }
 
     /// Sets the size of the largest record that the topic accepts.
@@ -172,6 +192,7 @@ impl<M: Machine> Shard<M> {
             &self.deferred,
             &mut self.deadlines,
             self.max_record_bytes,
+            &self.budgets,
         );
         decide(&mut self.machine, &mut ctx);
         let EventContext { transaction, records, outgoing, incidents, is_ahead, .. } = ctx;
@@ -196,6 +217,7 @@ impl<M: Machine> Shard<M> {
                 self.follow(record, write);
             }
         }
+        self.update_charges();
         for (_, after) in &mut outgoing {
             *after = write;
         }
@@ -208,6 +230,7 @@ impl<M: Machine> Shard<M> {
         for record in self.stored.end_transaction(producer, end) {
             self.follow(&record, write);
         }
+        self.update_charges();
     }
 
     /// Tells [`DeferredResponses`] and the state machine that a record was applied to the stored state.
@@ -227,6 +250,7 @@ impl<M: Machine> Shard<M> {
                 &self.deferred,
                 &mut self.deadlines,
                 self.max_record_bytes,
+                &self.budgets,
             );
             let mut seen = HashSet::new();
             for record in records.iter().filter(|record| seen.insert(record.subject())) {

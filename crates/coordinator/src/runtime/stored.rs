@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use raftsman_types::{ProducerEpoch, ProducerId};
 
 use super::pending::{Pending, Position};
-use super::{Machine, Record};
+use super::{Budget, Machine, Record};
 
 /// The producer id and epoch in a transactional batch or marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,15 +26,23 @@ pub enum TransactionEnd {
 pub struct Stored<M: Machine> {
     state: M::State,
     pending: Pending<M::Record>,
-    /// The log position of the record that last set each key, tracked only while transactions are open. A committing
+    /// The log position of the record that last set each key, tracked only while the key is pending. A committing
     /// transaction must not overwrite a key that a later record has set, because compaction keeps the later record.
     latest: HashMap<<M::Record as Record>::Key, Position>,
     next: Position,
+    /// The estimated memory of `state`, by budget.
+    bytes: [usize; Budget::ALL.len()],
 }
 
 impl<M: Machine> Default for Stored<M> {
     fn default() -> Stored<M> {
-        Stored { state: M::State::default(), pending: Pending::default(), latest: HashMap::new(), next: 0 }
+        Stored {
+            state: M::State::default(),
+            pending: Pending::default(),
+            latest: HashMap::new(),
+            next: 0,
+            bytes: Default::default(),
+        }
     }
 }
 
@@ -42,6 +50,11 @@ impl<M: Machine> Stored<M> {
     /// The state that results from non-transactional records and from the records of committed transactions.
     pub fn state(&self) -> &M::State {
         &self.state
+    }
+
+    /// The estimated memory that counts towards `budget`.
+    pub fn bytes(&self, budget: Budget) -> usize {
+        self.bytes[budget as usize] + if budget == Budget::Offsets { self.pending.bytes() } else { 0 }
     }
 
     /// Returns the producers whose open transactions have records in this partition.
@@ -81,10 +94,10 @@ impl<M: Machine> Stored<M> {
         match transaction {
             Some(producer) => self.pending.insert(producer, self.next, record.clone()),
             None => {
-                if !self.pending.is_empty() {
+                if !self.pending.is_empty() && self.pending.newest(&record.key()).is_some() {
                     self.latest.insert(record.key(), self.next);
                 }
-                M::replay(&mut self.state, record);
+                self.apply(record);
             }
         }
         transaction.is_none()
@@ -94,21 +107,33 @@ impl<M: Machine> Stored<M> {
     /// the state. An abort applies none.
     pub fn end_transaction(&mut self, producer: ProducerId, end: TransactionEnd) -> Vec<M::Record> {
         let mut records = self.pending.remove(producer);
-        match end {
-            TransactionEnd::Aborted => records.clear(),
-            TransactionEnd::Committed => records.retain(|(position, record)| {
-                let latest = self.latest.entry(record.key()).or_default();
-                let counts = *latest < *position;
-                if counts {
-                    *latest = *position;
-                    M::replay(&mut self.state, record);
-                }
-                counts
-            }),
-        }
+        records.retain(|(position, record)| {
+            let key = record.key();
+            let counts = end == TransactionEnd::Committed && self.latest(&key) < *position;
+            if counts {
+                self.apply(record);
+            }
+            if self.pending.newest(&key).is_none() {
+                self.latest.remove(&key);
+            } else if counts {
+                self.latest.insert(key, *position);
+            }
+            counts
+        });
         if self.pending.is_empty() {
-            self.latest = HashMap::new();
+            // Frees the capacity of the tables.
+            (self.pending, self.latest) = Default::default();
         }
         records.into_iter().map(|(_, record)| record).collect()
+    }
+
+    fn apply(&mut self, record: &M::Record) {
+        if let Some((budget, before)) = M::footprint(&self.state, record) {
+            self.bytes[budget as usize] -= before;
+        }
+        M::replay(&mut self.state, record);
+        if let Some((budget, after)) = M::footprint(&self.state, record) {
+            self.bytes[budget as usize] += after;
+        }
     }
 }

@@ -27,7 +27,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, Offset, TopicId, Uuid};
 use rand::Rng;
 
-use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
+use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, Priority, RequestId};
 pub use batch::{ACKNOWLEDGED, ARCHIVED, StateBatch};
 pub(crate) use batch::{ARCHIVING, AVAILABLE};
 pub use record::{Record, Update, Value};
@@ -176,6 +176,24 @@ impl Machine for ShareState {
         }
     }
 
+    fn footprint(state: &State, record: &Record) -> Option<(Budget, usize)> {
+        let stored = state.get(&record.key)?;
+        let batches = stored.batches.len() + stored.updates.as_ref().map_or(0, Vec::len);
+        Some((Budget::Offsets, record.key.bytes() + batches * size_of::<StateBatch>()))
+    }
+
+    /// Writes are always admitted, because the partition leader limits the records in flight.
+    fn demand(&self, state: &State, _origin: &Origin, request: &Request) -> Option<Demand> {
+        let creates = matches!(request.action, Action::Initialize { .. } | Action::Read { .. });
+        (creates && !state.contains_key(&request.key)).then(|| Demand {
+            budget: Budget::Offsets,
+            priority: Priority::New,
+            bytes: request.key.bytes(),
+            held: 0,
+            error: ErrorCode::ThrottlingQuotaExceeded,
+        })
+    }
+
     fn load(ctx: &mut EventContext<'_>) -> ShareState {
         ctx.deadlines.set(ctx.now.monotonic + SWEEP_AFTER, &Str::default(), Sweep);
         ShareState::default()
@@ -211,6 +229,11 @@ impl Machine for ShareState {
 }
 
 impl Key {
+    /// Estimates the memory of a share partition without batches, here and on the partition leader.
+    fn bytes(&self) -> usize {
+        1_536 + 2 * self.group.len()
+    }
+
     /// The coordinator key in Kafka's format, which selects the partition of `__share_group_state`.
     pub fn name(&self) -> String {
         format!("{}:{}:{}", self.group, self.topic, self.partition)

@@ -14,6 +14,7 @@ mod config;
 mod decision;
 mod deferred;
 mod end_transaction;
+mod footprint;
 mod init_producer_id;
 mod list;
 mod markers;
@@ -34,7 +35,7 @@ use raftsman_metadata::features::TRANSACTION_VERSION;
 use raftsman_protocol::Str;
 use rand::Rng;
 
-use crate::runtime::{self, Deadlines, Input, Machine, RequestId, may_write_tags};
+use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, RequestId, may_write_tags};
 use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
@@ -86,6 +87,14 @@ impl Machine for Transactions {
             Some(transaction) => drop(state.insert(record.id.clone(), transaction.clone())),
             None => drop(state.remove(&record.id)),
         }
+    }
+
+    fn footprint(state: &State, record: &Record) -> Option<(Budget, usize)> {
+        Some((Budget::TransactionalIds, footprint::transaction_bytes(&record.id, state.get(&record.id)?)))
+    }
+
+    fn demand(&self, state: &State, _origin: &Origin, request: &Request) -> Option<Demand> {
+        footprint::demand(state, request)
     }
 
     fn load(ctx: &mut EventContext<'_>) -> Transactions {

@@ -1,5 +1,6 @@
 //! Tests of the coordinators through their public interface.
 
+mod budgets;
 mod errors;
 mod growth;
 mod harness;

@@ -57,7 +57,7 @@ fn live(data: &[u8]) {
     let config = CoordinatorConfig { max_size: 8, ..CoordinatorConfig::default() };
     let config = Arc::new(config);
     let mut bench = DrivenShard {
-        shard: Shard::load(Arc::clone(&config), Stored::default(), now(0)),
+        shard: Shard::load(Arc::clone(&config), Arc::default(), Stored::default(), now(0)),
         config,
         now_ms: 0,
         next_request: 1,
@@ -189,7 +189,7 @@ impl DrivenShard {
         }
         assert_eq!(stored.state(), self.shard.state(), "the records add up to the state");
         self.last_write = WriteId(0);
-        self.shard = Shard::load(Arc::clone(&self.config), stored, now(self.now_ms));
+        self.shard = Shard::load(Arc::clone(&self.config), Arc::default(), stored, now(self.now_ms));
     }
 
     fn finish(mut self) {

@@ -5,7 +5,8 @@ use raftsman_net::NetworkMetrics;
 
 use super::page::{Label, Page};
 use super::table::{
-    FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_USED, MEMORY_LIMIT, STALLED_CONNECTIONS,
+    FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_REJECTIONS, MEMORY_BUDGET_USED,
+    MEMORY_LIMIT, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
 };
 use crate::memory::{PROXY_REQUESTS, RESPONSES};
 
@@ -22,6 +23,8 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         ("proxy_requests", sizes.proxy_requests, PROXY_REQUESTS.used()),
     ];
     budgets.extend(broker.replicas.measure_bucket().map(|it| ("remote_cache", sizes.remote_cache, it.cache_bytes)));
+    let client_state = broker.config.budgets.status();
+    budgets.extend(client_state.iter().map(|it| (it.name, it.limit, it.used)));
     if let Some(limit) = sizes.limit {
         page.value(&MEMORY_LIMIT, limit);
     }
@@ -31,6 +34,10 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     for (name, _, used) in &budgets {
         page.sample(&MEMORY_BUDGET_USED, [Label::Text(name)], *used);
     }
+    for budget in &client_state {
+        page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text(budget.name)], budget.rejections);
+    }
+    page.value(&PRODUCER_IDS_EVICTED, broker.config.budgets.producers.evicted.get());
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
     page.value(&FETCH_ZERO_COPY_BYTES, responses.zero_copy_bytes.get());
     page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());

@@ -142,6 +142,7 @@ impl Log {
             other => StorageError::new("restart", &self.storage.directory, std::io::Error::other(other)),
         });
         self.producers = producers;
+        self.limit_producers();
         if self.offline.is_none() {
             // Write the producer snapshot again, because even a failed reset may have removed it.
             self.snapshot_producers()?;
@@ -306,7 +307,7 @@ impl Log {
     fn note_appended(&mut self, header: &BatchHeader, control: Option<&ControlRecord>, now: WallTime) {
         if header.has_producer_id() {
             let completed = self.producers.append(header, control, now.0);
-            self.producers.enforce_limit(self.config.max_producer_ids);
+            self.limit_producers();
             if let Some(aborted) = completed.and_then(|ended| aborted_transaction(&self.producers, ended)) {
                 self.active().transactions.push(aborted);
             }

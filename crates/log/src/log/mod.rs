@@ -14,6 +14,7 @@ mod index_checks;
 mod journalling;
 mod open;
 mod partition_files;
+mod producer_limits;
 mod reading;
 mod rebuilding;
 mod record_times;
@@ -60,7 +61,7 @@ use crate::epoch_file::EpochFile;
 use crate::error::{LogError, StorageError};
 use crate::flush::SyncFailure;
 use crate::journal::Journal;
-use crate::producer::ProducerState;
+use crate::producer::{ProducerCharge, ProducerState};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 use crate::tail_cache::{CacheBudget, TailCache};
@@ -105,6 +106,7 @@ pub struct Log {
     /// change does not bump `epoch_version`, and is written only with the next append or removal of records.
     empty_epoch_changed: bool,
     producers: ProducerState,
+    producer_charge: Option<ProducerCharge>,
     undecided: Vec<index_checks::UndecidedTransaction>,
     tail: TailCache,
     /// Whether the write of an append may be deferred to the next flush.
@@ -293,13 +295,6 @@ impl Log {
     pub fn abandon_files(&mut self) {
         self.tail.clear();
         self.segments.iter_mut().for_each(Segment::close_file);
-    }
-
-    /// Forgets producers that were idle for `producer.id.expiration.ms`, and the least recently active producers in
-    /// excess of `max_producer_ids`.
-    pub fn expire_producers(&mut self, now: WallTime) {
-        let config = &self.config;
-        self.producers.expire(now, config.producer_id_expiration_ms, config.max_producer_ids);
     }
 
     fn check_online(&self) -> Result<(), StorageError> {

@@ -242,6 +242,7 @@ impl Log {
         if !was_scanned {
             log.check_index_of_closed_log()?;
         }
+        let fs = keeping.masked.map_or(fs, |masked| log.unmask(masked));
         log.restore_producers(snapshots_among(&entries))?;
         start.restore(&mut log, shutdown == PreviousShutdown::Clean, now)?;
         // Close the files, because startup opens many logs and most of them are not used soon.
@@ -331,6 +332,7 @@ impl Log {
             epoch_version_durable: 0,
             empty_epoch_changed: false,
             producers: crate::producer::ProducerState::default(),
+            producer_charge: None,
             undecided: Vec::new(),
             tail: TailCache::default(),
             defers_writes: false,

@@ -46,6 +46,7 @@ impl Log {
         self.config = Arc::clone(&original.config);
         self.last_flush = original.last_flush;
         self.producers = original.producers.clone();
+        self.limit_producers();
         Ok(())
     }
 }

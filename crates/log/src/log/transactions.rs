@@ -145,7 +145,7 @@ impl Log {
         self.replay_producers(from)?;
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
-        self.producers.enforce_limit(self.config.max_producer_ids);
+        self.limit_producers();
         // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.
         let snapshots = match snapshots.is_empty() && self.segments.len() == 1 {
             true => snapshots,
@@ -166,7 +166,7 @@ impl Log {
         self.producers.active()
     }
 
-    /// Encodes the state of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers that have batches below `offset`.
+    /// Encodes the state of up to [`MAX_TRANSFERRED_PRODUCERS`] producers that have batches below `offset`.
     /// The leader sends it to a follower whose log starts at `offset`, because that follower never receives those
     /// batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
@@ -197,7 +197,7 @@ impl Log {
                 return Ok(());
             }
         }
-        self.producers.enforce_limit(self.config.max_producer_ids);
+        self.limit_producers();
         Ok(self.snapshot_producers()?)
     }
 
@@ -244,17 +244,16 @@ impl Log {
             if is_empty || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
             }
-            let aborted = match is_without_producers || from >= self.log_end_offset {
-                true => Vec::new(),
-                false => match self.replay_segment(i, from) {
-                    // The file was removed while the log was open.
-                    Err(error) if error.is_not_found() => {
+            let mut aborted = Vec::new();
+            if !is_without_producers && from < self.log_end_offset {
+                match self.replay_segment(i, from, &mut aborted) {
+                    // The file was removed while the log was open, or a sealed segment has a bad block.
+                    Err(error) if error.is_not_found() || (error.is_unreadable() && i + 1 < bases.len()) => {
                         self.segments[i].is_incomplete = true;
-                        Vec::new()
                     }
                     replayed => replayed?,
-                },
-            };
+                }
+            }
             if self.segments[i].is_incomplete {
                 has_missed_batches = true;
                 self.pass_incomplete_segment(i, aborted)?;
@@ -347,15 +346,19 @@ impl Log {
         Ok(())
     }
 
-    /// Replays the batches of segment `i` at or after offset `from` to update the producer state. Returns the
-    /// transactions whose abort markers are among those batches.
-    pub(super) fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
+    /// Replays the batches of segment `i` at or after offset `from` to update the producer state. Adds the
+    /// transactions whose abort markers are among those batches to `aborted`.
+    pub(super) fn replay_segment(
+        &mut self,
+        i: usize,
+        from: Offset,
+        aborted: &mut Vec<AbortedTransaction>,
+    ) -> Result<(), StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);
         let file = segment.reader(&self.storage)?;
         let start = segment.checked_floor_position(&self.storage, from)?;
         let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, 4 * LOOKUP_BLOCK_BYTES);
-        let mut aborted = Vec::new();
         while let Scanned::Batch(header) = scanner.header()? {
             if header.base_offset >= from && header.has_producer_id() {
                 let control = match header.is_control() {
@@ -375,6 +378,6 @@ impl Log {
             }
             scanner.skip(&header);
         }
-        Ok(aborted)
+        Ok(())
     }
 }

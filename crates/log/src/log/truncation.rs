@@ -15,8 +15,8 @@ impl Log {
     /// restarts before that append, the epochs must be truncated again.
     ///
     /// # Errors
-    /// An I/O error. After a transient error, the log is unchanged and the call can be repeated. Any other error takes
-    /// the log offline.
+    /// An I/O error. After a transient error or an unreadable block, the log is unchanged and the call can be repeated.
+    /// Any other error takes the log offline.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, LogError> {
         self.check_online()?;
         self.storage.reserve_files()?;
@@ -28,7 +28,10 @@ impl Log {
         let removes_records = offset < self.log_end_offset;
         if removes_records {
             self.leave_journal()?;
-            let cut = self.truncate_segments(offset);
+            let cut = match self.truncate_segments(offset) {
+                Err(error) if error.is_unreadable() => return Err(error.into()),
+                cut => cut,
+            };
             self.take_offline_unless_transient(cut)?;
             let producers = list_snapshots(&self.storage)
                 .and_then(|snapshots| self.restore_producers(snapshots))
@@ -250,6 +253,7 @@ impl Log {
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();
+        self.limit_producers();
         self.undecided.clear();
         if self.epochs.clear() {
             self.epoch_version += 1;

@@ -73,6 +73,17 @@ impl ProducerEntry {
         (self.active_at, self.batches.is_empty(), self.last_timestamp)
     }
 
+    /// Whether the producer has written at most one batch to this log, and has no open transaction. The sequence number
+    /// and the epoch tell, so all replicas agree, and a producer that returns after its eviction is not new.
+    pub(crate) fn is_new(&self) -> bool {
+        self.transaction_start < 0
+            && match self.batches.last() {
+                Some(batch) => self.epoch.0 == 0 && batch.first_sequence() == 0,
+                // The marker of the first transaction may have bumped the epoch.
+                None => self.epoch.0 <= 1,
+            }
+    }
+
     pub(crate) fn last_sequence(&self) -> i32 {
         self.batches.last().map_or(NO_SEQUENCE, |batch| batch.last_sequence)
     }
@@ -103,6 +114,7 @@ impl ProducerEntry {
             if self.batches.len() == BATCHES_PER_PRODUCER {
                 self.batches.remove(0);
             }
+            self.batches.reserve_exact(1);
             self.batches.push(AppendedBatch {
                 last_sequence: header.last_sequence(),
                 last_offset: header.last_offset(),

@@ -2,6 +2,7 @@
 //! detect duplicate and out-of-order sequence numbers, and the first offset of the open transaction.
 
 mod active;
+mod budget;
 mod entry;
 mod marker;
 mod snapshot;
@@ -9,6 +10,8 @@ mod state;
 mod unreplicated;
 
 pub use active::ActiveProducer;
+pub(crate) use budget::ProducerCharge;
+pub use budget::{PRODUCER_BYTES, ProducerBudget, ProducerCounts};
 pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
 pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot, without_trailer};

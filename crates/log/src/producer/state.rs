@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType, NO_SEQUENCE};
 use raftsman_types::{CollectMap, Offset, ProducerEpoch, ProducerId, WallTime};
 
+use super::budget::ProducerCounts;
 use super::entry::{BATCHES_PER_PRODUCER, ProducerEntry};
 use super::unreplicated::UnreplicatedTransactions;
 use crate::error::AppendError;
@@ -13,6 +14,8 @@ pub(crate) struct ProducerState {
     producers: HashMap<ProducerId, ProducerEntry>,
     /// The producers with an open transaction, keyed by the transaction's first offset.
     open: BTreeMap<Offset, ProducerId>,
+    /// The number of producers for which [`ProducerEntry::is_new`] holds.
+    new_count: usize,
     /// The highest transaction marker offset of any expired or evicted producer, or -1 if there is none. For a producer
     /// whose state is gone, `may_have_ended` assumes that its last marker may be as late as this offset.
     forgotten_marker: Offset,
@@ -56,7 +59,8 @@ impl ProducerState {
     fn of(producers: HashMap<ProducerId, ProducerEntry>) -> ProducerState {
         let open = producers.iter().filter(|(_, entry)| entry.transaction_start >= 0);
         let open = open.map(|(id, entry)| (entry.transaction_start, *id)).collect_map();
-        ProducerState { producers, open, forgotten_marker: -1, unreplicated: Default::default() }
+        let new_count = producers.values().filter(|entry| entry.is_new()).count();
+        ProducerState { producers, open, new_count, forgotten_marker: -1, unreplicated: Default::default() }
     }
 
     /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. Eviction
@@ -86,7 +90,7 @@ impl ProducerState {
         entries
     }
 
-    /// Returns the producer state restricted to batches below `offset`, for the `limit` most recently active producers.
+    /// Returns the producer state restricted to batches below `offset`, for at most `limit` producers.
     pub(crate) fn below(&self, offset: Offset, limit: usize) -> ProducerState {
         let earlier = |(id, entry): (ProducerId, &ProducerEntry)| {
             let batches: Vec<_> = entry.batches.iter().filter(|batch| batch.last_offset < offset).copied().collect();
@@ -97,7 +101,9 @@ impl ProducerState {
             let is_earlier = is_fenced || !batches.is_empty();
             is_earlier.then(|| (id, ProducerEntry { batches, transaction_start: -1, ..entry.clone() }))
         };
-        ProducerState::of(self.entries().into_iter().rev().filter_map(earlier).take(limit).collect())
+        let mut state = ProducerState::of(self.entries().into_iter().filter_map(earlier).collect());
+        state.evict(state.counts().allowances(limit));
+        state
     }
 
     pub(crate) fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
@@ -105,7 +111,7 @@ impl ProducerState {
     }
 
     pub(crate) fn forget_batches(&mut self, id: ProducerId) {
-        self.producers.entry(id).and_modify(|entry| entry.batches.clear());
+        self.producers.entry(id).and_modify(|entry| change(entry, &mut self.new_count, |entry| entry.batches.clear()));
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -188,8 +194,11 @@ impl ProducerState {
         if !header.has_producer_id() {
             return None;
         }
-        let entry =
-            self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::new(header.producer_epoch));
+        let entry = self.producers.entry(header.producer_id).or_insert_with(|| {
+            let entry = ProducerEntry::new(header.producer_epoch);
+            self.new_count += usize::from(entry.is_new());
+            entry
+        });
         // A batch with an older producer epoch does not change the state. A leader rejects such a batch, but a follower
         // has to append whatever its leader's log contains.
         if header.producer_epoch < entry.epoch {
@@ -197,7 +206,7 @@ impl ProducerState {
         }
         let first_offset = entry.transaction_start;
         if !header.is_control() {
-            entry.append(header, seen_at);
+            change(entry, &mut self.new_count, |entry| entry.append(header, seen_at));
             if first_offset < 0 && entry.transaction_start >= 0 {
                 self.open.insert(entry.transaction_start, header.producer_id);
             }
@@ -215,7 +224,7 @@ impl ProducerState {
             }
             Some(_) => return None,
         };
-        entry.end_transaction(header, coordinator_epoch, seen_at);
+        change(entry, &mut self.new_count, |entry| entry.end_transaction(header, coordinator_epoch, seen_at));
         self.open.remove(&first_offset);
         if first_offset < 0 {
             return None;
@@ -264,7 +273,7 @@ impl ProducerState {
             let entry = self.open.get(&first_offset).and_then(|id| self.producers.get_mut(id));
             let is_deleted = |entry: &&mut ProducerEntry| entry.last_data_offset().is_some_and(|last| last < log_start);
             if let Some(entry) = entry.filter(is_deleted) {
-                entry.transaction_start = -1;
+                change(entry, &mut self.new_count, |entry| entry.transaction_start = -1);
                 self.open.remove(&first_offset);
             }
         }
@@ -279,40 +288,67 @@ impl ProducerState {
     pub(crate) fn move_open_transaction(&mut self, first_offset: Offset, to: Option<Offset>) {
         let Some(id) = self.open.remove(&first_offset) else { return };
         if let Some(entry) = self.producers.get_mut(&id) {
-            entry.transaction_start = to.unwrap_or(-1);
+            change(entry, &mut self.new_count, |entry| entry.transaction_start = to.unwrap_or(-1));
             self.open.extend(to.map(|to| (to, id)));
         }
     }
 
-    /// Forgets producers that were idle for `expiration_ms`, then evicts the least recently active producers in excess
-    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. A
-    /// `seen_at` in the future is reset to `now`. That includes `NOT_SEEN`, the value of producers restored from disk.
-    pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64, limit: usize) {
+    /// Forgets producers that were idle for `expiration_ms`. A producer with an open transaction is kept, because the
+    /// transaction's marker needs its state. A `seen_at` in the future is reset to `now`. That includes `NOT_SEEN`, the
+    /// value of producers restored from disk.
+    pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64) {
         let forgotten_marker = &mut self.forgotten_marker;
         self.producers.retain(|_, entry| {
             entry.seen_at = entry.seen_at.min(now.0);
             let stays = entry.transaction_start >= 0 || now.0.saturating_sub(entry.seen_at) < expiration_ms;
             if !stays {
                 *forgotten_marker = entry.last_marker.max(*forgotten_marker);
+                self.new_count -= usize::from(entry.is_new());
             }
             stays
         });
-        self.enforce_limit(limit);
+        self.producers.shrink_to_fit();
     }
 
-    /// Evicts the least recently active producers if there are more than `limit`, not counting those with an open
-    /// transaction. It evicts down to 15/16 of the limit, so that a flood of new producers does not cause a sort on
-    /// every append.
+    /// Evicts producers if there are more than `limit`, not counting those with an open transaction. It evicts down to
+    /// 15/16 of the limit, so that a flood of new producers does not cause a sort on every append.
     pub(crate) fn enforce_limit(&mut self, limit: usize) {
-        if self.producers.len().saturating_sub(self.open.len()) <= limit {
-            return;
-        }
-        let idle = self.entries().into_iter().rev().filter(|(_, entry)| entry.transaction_start < 0);
-        let surplus: Vec<ProducerId> = idle.skip(limit - limit / 16).map(|(id, _)| id).collect();
-        for id in surplus {
-            if let Some(entry) = self.producers.remove(&id) {
-                self.forgotten_marker = self.forgotten_marker.max(entry.last_marker);
-            }
+        if self.producers.len().saturating_sub(self.open.len()) > limit {
+            self.evict(self.counts().allowances(limit - limit / 16));
         }
     }
+
+    pub(crate) fn counts(&self) -> ProducerCounts {
+        let established = self.producers.len().saturating_sub(self.open.len() + self.new_count);
+        ProducerCounts { new: self.new_count, established }
+    }
+
+    /// Evicts the producers in excess of `limits`. Three quarters of each limit go to the most recently active
+    /// producers, which are the most likely to retry. The rest goes to the lowest ids. Ids are allocated in ascending
+    /// order, so these belong to the producers that were running before a flood began.
+    pub(super) fn evict(&mut self, limits: ProducerCounts) {
+        let counts = self.counts();
+        for (is_new, count, limit) in [(true, counts.new, limits.new), (false, counts.established, limits.established)]
+        {
+            if count <= limit {
+                continue;
+            }
+            let newest_first = self.entries().into_iter().rev();
+            let idle = newest_first.filter(|(_, entry)| entry.transaction_start < 0 && entry.is_new() == is_new);
+            let mut older: Vec<ProducerId> = idle.skip(limit - limit / 4).map(|(id, _)| id).collect();
+            older.sort_unstable();
+            for entry in older.iter().skip(limit / 4).filter_map(|id| self.producers.remove(id)) {
+                self.forgotten_marker = self.forgotten_marker.max(entry.last_marker);
+                self.new_count -= usize::from(is_new);
+            }
+            self.producers.shrink_to_fit();
+        }
+    }
+}
+
+/// Changes an entry, and keeps the number of new producers up to date.
+fn change(entry: &mut ProducerEntry, new_count: &mut usize, change: impl FnOnce(&mut ProducerEntry)) {
+    *new_count -= usize::from(entry.is_new());
+    change(entry);
+    *new_count += usize::from(entry.is_new());
 }

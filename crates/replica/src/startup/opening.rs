@@ -70,7 +70,8 @@ impl Opening<'_> {
     /// results are in the order of `found`, except that corrupt replicas may come earlier.
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
         let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
-        parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
+        let open = || parallel_map(&groups, threads, |group| self.open_group(group));
+        self.core.config.producer_budget.while_opening(found.len(), open).into_iter().flatten().collect()
     }
 
     /// Opens the future replicas in this log directory. Unusable ones are removed, because a move
@@ -154,7 +155,9 @@ impl Opening<'_> {
         let quarantine =
             self.directory.files.quarantine_path(&Quarantined { at: found.at, topic, since: opening.now, kind });
         let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
-        let (log, recovery) = opening.open_for_repair(&report, &quarantine)?;
+        let (mut log, recovery) = opening.open_for_repair(&report, &quarantine)?;
+        // The producers of a whole group of logs may not fit in memory.
+        log.set_producer_budget(Arc::clone(&self.core.config.producer_budget));
         if recovery.truncated_bytes > 0 {
             tracing::warn!(
                 partition = %found.name,
@@ -197,7 +200,9 @@ impl Opening<'_> {
     }
 
     fn on_error(&self, found: &FoundReplica, error: LogError) -> Option<OpenedReplica> {
-        if let LogError::Storage(error) = &error {
+        if let LogError::Storage(error) = &error
+            && !error.is_unreadable()
+        {
             self.directory.fail(self.core, error);
             return None;
         }

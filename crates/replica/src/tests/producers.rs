@@ -1,4 +1,7 @@
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
+
+use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
 
 use super::cluster::{AT, Cluster, await_condition, idempotent_batch};
 use crate::{Acks, AppendError, AppendOrigin, ReplicaConfig};
@@ -22,4 +25,22 @@ fn producers_that_are_idle_for_long_are_forgotten() {
     };
     let producer = (9..50).find(is_known).expect("a producer is known for a while");
     await_condition("any sequence may follow", || append(producer, 7).is_ok());
+}
+
+/// Tests `producer.ids.max.bytes`.
+#[test]
+fn an_idle_log_gives_up_new_producers_when_their_budget_is_full() {
+    static BUDGET: LazyLock<Arc<ProducerBudget>> = LazyLock::new(Arc::default);
+    let cluster = Cluster::configured(1, 1, |config| config.producer_budget = Arc::clone(&BUDGET));
+    let append = |producer, sequence| {
+        let batch = idempotent_batch(producer, sequence, "value");
+        cluster.manager(1).append(AT, batch, Acks::Leader, AppendOrigin::Client).unwrap()
+    };
+    for (producer, sequence) in [(500, 0), (500, 1)].into_iter().chain((1..100).map(|producer| (producer, 0))) {
+        append(producer, sequence);
+    }
+    assert_eq!(BUDGET.memory.used(), 100 * PRODUCER_BYTES);
+    BUDGET.memory.set_limit(40 * PRODUCER_BYTES);
+    await_condition("producers are evicted", || !BUDGET.is_nearly_full());
+    assert!(append(500, 1).duplicate);
 }

@@ -34,6 +34,11 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
         None
     }
 
+    /// About how many partitions the request has created.
+    fn created_partitions(&self, _response: &Self::Response) -> usize {
+        0
+    }
+
     /// Converts the request to the `Administer` format that older controllers understand. Returns `None` if that format
     /// cannot express the request.
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -106,6 +111,7 @@ pub(crate) async fn ask<R: Forwarded>(
             Ok(outcome) => outcome,
             Err(rejection) => return Ok(Err(rejection)),
         };
+    state.config().budgets.note_new_partitions(caller, request.created_partitions(&response));
     let left = deadline.saturating_duration_since(Instant::now()).max(MIN_TIMEOUT);
     if !state.metadata().wait_for_version(metadata_version, left).await {
         tracing::warn!(metadata_version, "a change is committed, but this broker's metadata lags behind it");

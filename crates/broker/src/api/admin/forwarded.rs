@@ -95,6 +95,12 @@ fn outcome(result: OperationResult) -> (i16, Option<Str>) {
 }
 
 impl Forwarded for CreateTopicsRequest {
+    fn created_partitions(&self, response: &CreateTopicsResponse) -> usize {
+        let topics = self.topics.iter().zip(&response.topics);
+        let created = topics.filter(|(_, result)| result.error_code == 0 && !self.validate_only);
+        created.map(|(topic, _)| topic.assignments.len().max(topic.num_partitions.max(1) as usize)).sum()
+    }
+
     fn timeout_ms(&self) -> i32 {
         self.timeout_ms
     }
@@ -145,6 +151,12 @@ impl Forwarded for DeleteTopicsRequest {
 }
 
 impl Forwarded for CreatePartitionsRequest {
+    fn created_partitions(&self, response: &CreatePartitionsResponse) -> usize {
+        let topics = self.topics.iter().zip(&response.results);
+        let grown = topics.filter(|(_, result)| result.error_code == 0 && !self.validate_only);
+        grown.map(|(topic, _)| topic.count.max(0) as usize).sum()
+    }
+
     fn timeout_ms(&self) -> i32 {
         self.timeout_ms
     }

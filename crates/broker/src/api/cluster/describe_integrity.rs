@@ -1,18 +1,20 @@
 //! DescribeIntegrity: reports this broker's known corruption, its quarantined data and its last background integrity
-//! check (scrub).
+//! check (scrub), and the state of its budgets.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_integrity::{
-    DescribeIntegrityRequest, DescribeIntegrityResponse, DescribedCorruption,
+    DescribeIntegrityRequest, DescribeIntegrityResponse, DescribedBudget, DescribedCorruption,
 };
 use raftsman_replica::Corruption;
+use raftsman_settings::node::PARTITIONS_MAX_BYTES;
 use raftsman_types::{ErrorCode, StableSort};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
+use crate::budgets::ClientName;
 
 /// The maximum length of each list in the response. The response's `*_count` fields include the omitted entries.
 const MAX_LISTED: usize = 100;
@@ -48,8 +50,38 @@ pub async fn handle(
         quarantined_count: status.quarantine.len() as i32,
         quarantined_bytes: status.quarantine.iter().map(|entry| entry.bytes as i64).sum(),
         quarantined_paths: quarantined.map(|entry| entry.path.display().to_string().into()).collect(),
+        budgets: describe_budgets(ctx),
         ..Default::default()
     })
+}
+
+fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
+    let budgets = &ctx.state.config.budgets;
+    let filled_by = |client: Option<ClientName>| {
+        client.map_or_else(DescribedBudget::default, |client| DescribedBudget {
+            principal: client.principal.to_string().into(),
+            client_id: client.client_id.into(),
+            client_address: client.address.into(),
+            ..Default::default()
+        })
+    };
+    let memory = budgets.status().into_iter().map(|status| DescribedBudget {
+        name: status.name.into(),
+        setting: status.setting.into(),
+        used: status.used as i64,
+        limit: i64::try_from(status.limit).unwrap_or(i64::MAX),
+        is_exceeded: status.is_exceeded,
+        ..filled_by(status.client)
+    });
+    let (image, config) = (ctx.state.metadata.load(), &ctx.state.config);
+    let partitions = image.partition_budget(config.node_id, config.limits).map(|limit| DescribedBudget {
+        name: "partitions".into(),
+        setting: PARTITIONS_MAX_BYTES.name().into(),
+        used: image.partition_bytes(config.node_id) as i64,
+        limit: i64::try_from(limit).unwrap_or(i64::MAX),
+        ..filled_by(budgets.top_partition_creator())
+    });
+    memory.chain(partitions).collect()
 }
 
 fn describe(finding: &Corruption) -> DescribedCorruption {

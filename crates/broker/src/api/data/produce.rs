@@ -101,6 +101,7 @@ pub async fn handle(
     };
     let first_batch = topics.iter().flat_map(|topic| &topic.appends).find_map(|append| append.batch.as_ref());
     ctx.produced.is_idempotent.store(first_batch.is_some_and(BatchHeader::has_producer_id), Ordering::Relaxed);
+    note_new_producer(ctx, &topics);
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
     if acks == Some(Acks::All) || is_leader_stopping {
@@ -136,6 +137,17 @@ pub async fn handle(
         .collect();
     let response = ProduceResponse { responses, node_endpoints: node_endpoints(&hints), ..Default::default() };
     Ok(response.into())
+}
+
+/// Attributes the producer state that a request has added to its sender.
+fn note_new_producer(ctx: &Context, topics: &[Topic]) {
+    let is_first =
+        |batch: &&BatchHeader| batch.base_sequence == 0 && batch.producer_epoch.0 == 0 && batch.has_producer_id();
+    let appended = topics.iter().flat_map(|topic| &topic.appends).filter(|append| append.outcome.is_ok());
+    let partitions = appended.filter_map(|append| append.batch.as_ref()).filter(is_first).count();
+    if partitions > 0 {
+        ctx.state.config.budgets.note_new_producer(&ctx.caller, partitions);
+    }
 }
 
 /// Waits until the connection's earlier requests have appended their batches. Then verifies any transactional batches

@@ -28,6 +28,10 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;
+/// The approximate memory for one partition of a session.
+const PARTITION_BYTES: usize = 256;
+/// No topic has a longer name, so a session need not remember one.
+const MAX_NAME_BYTES: usize = 249;
 
 /// The fetch session cache. A client whose session is evicted falls back to a full fetch.
 pub struct FetchSessions {
@@ -43,6 +47,7 @@ struct AllSessions {
     swept: Option<Instant>,
     /// The total number of partitions in all sessions.
     partitions: usize,
+    max_partitions: usize,
 }
 
 struct CachedSession {
@@ -97,9 +102,10 @@ pub(super) struct Fetch<'a> {
 }
 
 impl FetchSessions {
-    /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`).
-    pub fn new(capacity: usize) -> FetchSessions {
-        FetchSessions { capacity, all: Mutex::default() }
+    /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`) and about `bytes`.
+    pub fn new(capacity: usize, bytes: usize) -> FetchSessions {
+        let max_partitions = MAX_PARTITIONS.min(bytes / PARTITION_BYTES);
+        FetchSessions { capacity, all: Mutex::new(AllSessions { max_partitions, ..AllSessions::default() }) }
     }
 
     /// Starts a fetch. A full fetch uses the partitions in the request, and an incremental fetch uses those of its
@@ -118,6 +124,7 @@ impl FetchSessions {
         let topics = std::mem::take(&mut request.topics);
         let id = request.session_id;
         let epoch = request.session_epoch;
+        let is_cacheable = topics.iter().all(|topic| topic.topic.len() <= MAX_NAME_BYTES);
         if matches!(epoch, FIRST | NONE) {
             if id != 0 {
                 let mut all = self.all.lock();
@@ -127,12 +134,16 @@ impl FetchSessions {
             }
             let partitions = Partitions::new(topics, version);
             let is_first = epoch == FIRST
+                && is_cacheable
                 && partitions.len() > 0
                 && self.all.lock().make_space(self.capacity, partitions.len(), Instant::now());
             let kind =
                 if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sessionless };
             let session = Session { partitions, ..Session::default() };
             return Ok(Fetch { sessions: self, principal, kind, id: 0, session });
+        }
+        if !is_cacheable {
+            return Err(ErrorCode::FetchSessionIdNotFound);
         }
         let mut session = self.take(principal, id, epoch, version >= TOPIC_IDS_FROM)?;
         let forgotten = std::mem::take(&mut request.forgotten_topics_data);
@@ -201,7 +212,7 @@ impl FetchSessions {
         {
             all.insert(id, CachedSession { partitions, ..kept });
         }
-        if all.partitions > MAX_PARTITIONS {
+        if all.partitions > all.max_partitions {
             all.remove(id);
         }
     }
@@ -224,7 +235,7 @@ impl AllSessions {
     /// Makes space for a new session by evicting idle sessions. If that is not enough, may evict the smallest session
     /// (see `EVICTION_SIZE_RATIO`). Returns whether the new session fits.
     fn make_space(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
-        let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= MAX_PARTITIONS;
+        let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= all.max_partitions;
         if !fits(self) && self.swept.is_none_or(|swept| now >= swept + SWEEP_INTERVAL) {
             self.swept = Some(now);
             let idle = self.by_id.iter().filter(|(_, kept)| kept.session.is_some() && now > kept.used + IDLE);
@@ -235,7 +246,7 @@ impl AllSessions {
         if !fits(self)
             && let Some(&(least, id)) = self.by_size.first()
             && partitions > least * EVICTION_SIZE_RATIO
-            && self.partitions - least + partitions <= MAX_PARTITIONS
+            && self.partitions - least + partitions <= self.max_partitions
         {
             self.remove(id);
         }
@@ -287,7 +298,7 @@ mod tests {
         // Tries to fit a session with `partitions` into a full cache of two sessions, which have been idle for `after`.
         // Returns the ids of the remaining sessions, and whether the new session fits.
         let left = |partitions, after| {
-            let mut all = AllSessions::default();
+            let mut all = FetchSessions::new(2, 100 * PARTITION_BYTES).all.into_inner();
             for (id, partitions) in [(1, 5), (2, 3)] {
                 all.insert(
                     id,
@@ -306,7 +317,7 @@ mod tests {
         };
         assert_eq!(left(6, IDLE), (vec![2, 1], false));
         assert_eq!(left(7, IDLE), (vec![1], true));
-        assert_eq!(left(MAX_PARTITIONS, IDLE), (vec![2, 1], false));
+        assert_eq!(left(100, IDLE), (vec![2, 1], false));
         assert_eq!(left(1, IDLE * 2), (vec![], true));
     }
 }

@@ -310,6 +310,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::NetworkException
         | ErrorCode::RequestTimedOut
+        | ErrorCode::ThrottlingQuotaExceeded
         | ErrorCode::NotEnoughReplicas
         | ErrorCode::NotEnoughReplicasAfterAppend => None,
         ErrorCode::CorruptMessage

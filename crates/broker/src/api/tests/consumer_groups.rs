@@ -7,6 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
 use raftsman_protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use raftsman_protocol::messages::describe_integrity::DescribeIntegrityRequest;
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::sole::{AT, SoleBroker};
@@ -81,4 +82,21 @@ async fn a_group_has_settings_of_its_own() {
     let entry = described.configs.iter().find(|entry| entry.name == *KEY).unwrap();
     assert_eq!((entry.value.as_deref(), entry.config_source, entry.read_only), (Some("9000"), 8, false));
     assert_eq!(entry.synonyms.last().map(|synonym| &*synonym.name), Some("group.consumer.heartbeat.interval.ms"));
+}
+
+#[tokio::test]
+async fn a_new_group_is_rejected_until_its_budget_is_raised() {
+    const KEY: &str = "groups.max.bytes";
+    let mut sole = coordinator();
+    sole.set_of(ConfigResource::cluster(), &[(KEY, "100")]);
+    let rejected = join(&sole).await;
+    assert_eq!(rejected.error_code, ErrorCode::GroupMaxSizeReached.code());
+    assert!(rejected.error_message.is_some_and(|message| message.contains(KEY)));
+
+    sole.set_of(ConfigResource::cluster(), &[(KEY, "100000")]);
+    assert_eq!(join(&sole).await.error_code, 0);
+    let described = sole.broker.ask(&DescribeIntegrityRequest::default(), 0).await.unwrap();
+    let budget = described.budgets.iter().find(|budget| budget.setting == *KEY).unwrap();
+    assert_eq!((budget.limit, budget.principal.as_str()), (100_000, "User:ANONYMOUS"));
+    assert!(budget.used > 100);
 }

@@ -63,7 +63,8 @@ impl Bench {
 
     fn waiting(log: FakeLog, config: CoordinatorConfig, response_timeout: Duration) -> Bench {
         let log = Arc::new(log);
-        let runtime = RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch };
+        let runtime =
+            RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch, budgets: Arc::default() };
         let service = CoordinatorService::over(log.clone(), config, runtime, no_responses(), Handle::current());
         Bench { log, service, image: Arc::default() }
     }
@@ -96,7 +97,7 @@ impl Bench {
     }
 
     async fn ask(&self, request: &Request) -> Reply {
-        let request_context = RequestContext { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+        let request_context = RequestContext { version: 3, client_id: "c".into(), ..RequestContext::this_broker() };
         self.service.ask(&request_context, request).await
     }
 
@@ -288,7 +289,7 @@ async fn offsets_are_rejected_if_their_transaction_ended_while_its_coordinator_w
     let producer = TransactionalProducer { id: ProducerId(3), epoch: ProducerEpoch(0) };
     let Request::OffsetCommit(offsets) = commit(5) else { panic!("another request") };
     let request = Request::TxnOffsetCommit(producer, offsets);
-    let request_context = RequestContext { version: 3, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+    let request_context = RequestContext { version: 3, client_id: "c".into(), ..RequestContext::this_broker() };
     let late = bench.service.begin_verification(&request, producer.id).unwrap();
     bench.service.end_transaction(at, &marker(producer, false)).await.unwrap();
     let in_time = bench.service.begin_verification(&request, producer.id).unwrap();
@@ -386,7 +387,7 @@ async fn losing_the_partition_completes_all_pending_requests() {
     assert!(matches!(bench.ask(&sync(&member)).await, Reply::SyncGroup(reply) if reply.error_code == 0));
     let service = bench.service.clone();
     let second = tokio::spawn(async move {
-        let request_context = RequestContext { version: 3, client_id: "d".into(), client_host: "/127.0.0.1".into() };
+        let request_context = RequestContext { version: 3, client_id: "d".into(), ..RequestContext::this_broker() };
         service.ask(&request_context, &join("")).await
     });
     // Wait until the second member's JoinGroup has arrived. The first member's heartbeat then reports the rebalance.

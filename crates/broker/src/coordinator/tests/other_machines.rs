@@ -15,7 +15,12 @@ use crate::coordinator::shell::Shell;
 fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
-    let config = RuntimeConfig { broker_id: ME, response_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
+    let config = RuntimeConfig {
+        broker_id: ME,
+        response_timeout: Duration::from_secs(5),
+        message_max_bytes: 1_000,
+        budgets: Arc::default(),
+    };
     let runtime = Runtime::<M>::new(shell, log, (), config, Arc::new(SystemClock::start()));
     tokio::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
@@ -30,7 +35,7 @@ async fn run(runtime: &Runtime<Errands>, name: &'static str) -> Option<i32> {
 }
 
 async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Option<i32> {
-    let request_context = RequestContext { version: 0, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+    let request_context = RequestContext { version: 0, client_id: "c".into(), ..RequestContext::this_broker() };
     loop {
         let asked = runtime.driver_of(name).unwrap().ask(&request_context, request);
         let response = match asked {

@@ -27,7 +27,8 @@ fn kafkas_log() -> Arc<FakeLog> {
 async fn lead(log: &Arc<FakeLog>, cleanup_policy: &str) -> Arc<Runtime<ShareState>> {
     let shell = Shell::<ShareState>::Running(Handle::current(), Arc::new(|_, call| match call {}));
     let response_timeout = Duration::from_secs(60);
-    let config = RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch };
+    let config =
+        RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch, budgets: Arc::default() };
     let runtime = Runtime::new(shell, log.clone(), (), config, Arc::new(SystemClock::start()));
     let resource = ConfigResource::topic(SHARE_STATE_TOPIC);
     let records = vec![

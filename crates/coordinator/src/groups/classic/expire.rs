@@ -37,7 +37,7 @@ impl Group {
     /// Forgets a member id that was issued with MEMBER_ID_REQUIRED, because the client has not rejoined with it in
     /// time.
     pub(crate) fn on_pending_timeout(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
-        self.pending.remove(member_id);
+        self.forget_pending(ctx, member_id);
         self.complete_join_if_all_joined(ctx);
     }
 

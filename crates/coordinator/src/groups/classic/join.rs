@@ -5,6 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember};
 use raftsman_types::ErrorCode;
 
+use super::footprint::pending_bytes;
 use super::member::{AwaitingJoin, owned_protocols};
 use super::{Group, GroupState, Member};
 use crate::groups::{EventContext, Reply, Timer};
@@ -112,6 +113,7 @@ impl Group {
         }
         let until = ctx.now.monotonic + super::member::millis(request.session_timeout_ms);
         ctx.deadlines.set(until, &self.id, Timer::Pending(member_id.clone()));
+        self.member_bytes += pending_bytes(&member_id);
         self.pending.insert(member_id.clone(), until);
         Err(JoinRejection { error: ErrorCode::MemberIdRequired, member_id })
     }
@@ -165,12 +167,21 @@ impl Group {
         }
         self.count_protocols(&member.protocols, true);
         self.joined += usize::from(member.awaiting_join.is_some());
+        self.member_bytes += member.bytes();
         self.members.insert(member.id.clone(), member);
+    }
+
+    /// Removes a member from the member map and the protocol counts.
+    pub(super) fn take_member(&mut self, member_id: &str) -> Option<Member> {
+        let member = self.members.remove(member_id)?;
+        self.count_protocols(&member.protocols, false);
+        self.member_bytes -= member.bytes();
+        Some(member)
     }
 
     /// Increments the number of members that support each of `protocols`, or decrements it if `supports` is false. A
     /// protocol that is listed twice is counted once.
-    pub(super) fn count_protocols(&mut self, protocols: &[(Str, bytes::Bytes)], supports: bool) {
+    fn count_protocols(&mut self, protocols: &[(Str, bytes::Bytes)], supports: bool) {
         for name in protocols.iter().map(|(name, _)| name).collect::<BTreeSet<&Str>>() {
             let count = self.supporters.entry(name.clone()).or_default();
             *count = if supports { *count + 1 } else { count.saturating_sub(1) };
@@ -182,8 +193,7 @@ impl Group {
 
     /// Updates an existing member from its JoinGroup request. The response is deferred until the end of the join phase.
     pub(super) fn await_join(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &JoinGroupRequest) {
-        let Some(mut member) = self.members.remove(&request.member_id) else { return };
-        self.count_protocols(&member.protocols, false);
+        let Some(mut member) = self.take_member(&request.member_id) else { return };
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
         let awaiting = AwaitingJoin { request: origin.request, version: origin.version };
@@ -200,6 +210,7 @@ impl Group {
     /// Removes a pending member id, which was issued with MEMBER_ID_REQUIRED. Returns whether the id was pending.
     pub(super) fn forget_pending(&mut self, ctx: &mut EventContext<'_>, member_id: &str) -> bool {
         let Some((member_id, until)) = self.pending.remove_entry(member_id) else { return false };
+        self.member_bytes -= pending_bytes(&member_id);
         ctx.deadlines.cancel(until, &self.id, Timer::Pending(member_id));
         true
     }

@@ -55,9 +55,8 @@ impl Group {
 
     /// Removes a member and fails its pending requests.
     pub(super) fn remove_member(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
-        let Some(mut member) = self.members.remove(member_id) else { return };
+        let Some(mut member) = self.take_member(member_id) else { return };
         self.cancel_session(ctx, member_id, &mut member.session_timer);
-        self.count_protocols(&member.protocols, false);
         if let Some(instance) = &member.instance_id {
             self.static_members.remove(instance);
         }

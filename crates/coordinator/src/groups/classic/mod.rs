@@ -6,6 +6,7 @@ mod check;
 mod convert;
 mod describe;
 mod expire;
+mod footprint;
 mod heartbeat;
 mod join;
 mod leave;
@@ -19,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{MonotonicTime, WallTime};
+use raftsman_types::{BudgetCharge, MonotonicTime, WallTime};
 
 pub(crate) use describe::{describe_absent, describe_stored, list_stored};
 pub(crate) use join::{new_member_id, rejected_join};
@@ -82,6 +83,9 @@ pub(crate) struct Group {
     sync_deadline: Option<MonotonicTime>,
     /// The topics that members subscribe to, if known. Offsets of other topics may expire.
     subscribed_topics: Option<BTreeSet<Str>>,
+    /// The estimated memory of `members` and `pending`.
+    member_bytes: usize,
+    charge: Option<BudgetCharge>,
 }
 
 impl Group {
@@ -102,6 +106,8 @@ impl Group {
             join_phase: None,
             sync_deadline: None,
             subscribed_topics: None,
+            member_bytes: 0,
+            charge: None,
         }
     }
 

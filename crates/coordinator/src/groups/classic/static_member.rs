@@ -24,9 +24,8 @@ impl Group {
         old_id: &Str,
         new_id: Str,
     ) {
-        let Some(mut member) = self.members.remove(old_id) else { return };
+        let Some(mut member) = self.take_member(old_id) else { return };
         self.cancel_session(ctx, old_id, &mut member.session_timer);
-        self.count_protocols(&member.protocols, false);
         if let Some(earlier) = member.awaiting_join.take() {
             self.joined -= 1;
             let reply = rejected_join(earlier.version, ErrorCode::FencedInstanceId, old_id.clone());

@@ -2,13 +2,14 @@
 //! records to write is in the module of each group type.
 
 pub mod consumer;
+pub mod footprint;
 mod members;
 mod record;
 pub mod share;
 pub mod streams;
 mod tally;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::group_metadata_record::GroupMetadataValue;
@@ -16,10 +17,12 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_types::Uuid;
 
 use self::consumer::ConsumerGroup;
+use self::footprint::{GROUP_BYTES, membership_bytes, offset_bytes, topic_bytes};
 pub use self::record::{Record, RecordKey, Subject};
 use self::share::ShareGroup;
 use self::streams::StreamsGroup;
 use self::tally::{Delta, Tally};
+use crate::runtime::{Budget, Record as _};
 
 /// The result of replaying one `__consumer_offsets` partition. Only [`State::replay`] changes it.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -27,6 +30,8 @@ pub struct State {
     groups: BTreeMap<Str, StoredGroup>,
     /// An index of (topic, group id) pairs, for groups that have offsets for the topic or whose topology reads it.
     readers: Tally<(Str, Str)>,
+    /// The estimated memory for each key other than offsets.
+    record_bytes: HashMap<RecordKey, usize>,
 }
 
 /// The stored state of one group.
@@ -42,18 +47,45 @@ pub struct StoredGroup {
     pub streams: Option<Box<StreamsGroup>>,
     /// The group's committed offsets by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<i32, OffsetCommitValue>>,
+    pub(super) membership_bytes: usize,
+    pub(super) offset_bytes: usize,
 }
 
 impl State {
     /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub fn replay(&mut self, record: &Record) {
+        self.apply(record);
+        if let Subject::Members(group) = record.subject() {
+            let after = membership_bytes(record);
+            let before = match after {
+                0 => self.record_bytes.remove(&record.key()),
+                _ => self.record_bytes.insert(record.key(), after),
+            };
+            if let Some(stored) = self.groups.get_mut(&group) {
+                stored.membership_bytes = (stored.membership_bytes + after).saturating_sub(before.unwrap_or(0));
+            }
+        }
+    }
+
+    /// The estimated memory of a group that counts towards `budget`.
+    pub(super) fn bytes(&self, group: &str, budget: Budget) -> usize {
+        let part = |stored: &StoredGroup| {
+            if budget == Budget::Offsets { stored.offset_bytes } else { stored.membership_bytes }
+        };
+        self.group(group).map(part).filter(|bytes| *bytes > 0).map_or(0, |bytes| GROUP_BYTES + group.len() + bytes)
+    }
+
+    fn apply(&mut self, record: &Record) {
         match record {
             Record::Offset { group, topic, partition, value: Some(value) } => {
-                let offsets = &mut self.groups.entry(group.clone()).or_default().offsets;
-                if !offsets.contains_key(topic) {
+                let stored = self.groups.entry(group.clone()).or_default();
+                if !stored.offsets.contains_key(topic) {
+                    stored.offset_bytes += topic_bytes(group, topic);
                     self.readers.change([(topic.clone(), group.clone())], Delta::Add);
                 }
-                offsets.entry(topic.clone()).or_default().insert(*partition, value.clone());
+                let before = stored.offsets.entry(topic.clone()).or_default().insert(*partition, value.clone());
+                stored.offset_bytes += offset_bytes(&value.metadata);
+                stored.offset_bytes -= before.map_or(0, |before| offset_bytes(&before.metadata));
             }
             Record::Offset { group, topic, partition, value: None } => self.remove_offset(group, topic, *partition),
             Record::Group { group, value: Some(value) } => {
@@ -107,9 +139,10 @@ impl State {
         if let Some(stored) = self.groups.get_mut(group)
             && let Some(partitions) = stored.offsets.get_mut(topic)
         {
-            partitions.remove(&partition);
+            stored.offset_bytes -= partitions.remove(&partition).map_or(0, |before| offset_bytes(&before.metadata));
             if partitions.is_empty() {
                 stored.offsets.remove(topic);
+                stored.offset_bytes -= topic_bytes(group, topic);
                 self.readers.change([(topic.clone(), group.clone())], Delta::Remove);
             }
         }

@@ -6,7 +6,7 @@ use raftsman_types::Uuid;
 
 use super::consumer::{Change, ChangeKey};
 use super::share::{ShareChange, ShareChangeKey};
-use super::streams;
+use super::{footprint, streams};
 use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
@@ -95,6 +95,15 @@ impl runtime::Record for Record {
             | Record::Consumer { group, .. }
             | Record::Share { group, .. }
             | Record::Streams { group, .. } => Subject::Members(group.clone()),
+        }
+    }
+
+    fn pending_bytes(&self) -> usize {
+        match self {
+            Record::Offset { group, topic, value: Some(value), .. } => {
+                footprint::pending_offset_bytes(group, topic, &value.metadata)
+            }
+            _ => 0,
         }
     }
 

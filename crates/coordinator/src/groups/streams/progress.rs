@@ -8,6 +8,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, TaskOffset};
 use raftsman_types::{CollectMap, MonotonicTime};
 
+use crate::groups::state::footprint::ITEM_BYTES;
 use crate::groups::state::streams::{Member, Role, Task};
 
 /// The value that Kafka Streams reports for an unknown offset.
@@ -28,6 +29,11 @@ pub(in crate::groups) struct Progress {
 }
 
 impl Progress {
+    /// Estimates the memory of the reported offsets.
+    pub fn bytes(&self) -> usize {
+        offsets_bytes(&self.reached) + self.ends.as_deref().map_or(0, offsets_bytes)
+    }
+
     /// Stores the task offsets that a heartbeat reports. `member` is the heartbeat's sender, or `None` if the sender is
     /// not in the group yet.
     pub fn update(&mut self, request: &StreamsGroupHeartbeatRequest, member: Option<&Member>, now: MonotonicTime) {
@@ -59,6 +65,10 @@ impl Progress {
         let still = self.warming.iter().filter(|(_, (_, since))| self.heard_at >= *since + STANDSTILL);
         near.chain(still.map(|(task, _)| task.id()).filter(|id| !ends.contains_key(id))).collect()
     }
+}
+
+pub(super) fn offsets_bytes(offsets: &[TaskOffset]) -> usize {
+    offsets.iter().map(|offset| ITEM_BYTES + offset.subtopology_id.len()).sum()
 }
 
 fn known(offsets: &[TaskOffset]) -> impl Iterator<Item = ((&Str, i32), i64)> {

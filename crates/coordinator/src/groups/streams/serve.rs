@@ -112,7 +112,7 @@ impl Groups {
         soft.first_assignment = first_assignment;
         soft.survey = Some(outcome.survey);
         self.topic_changes.mark_checked(&draft.id);
-        soft.progress.insert(member_id.clone(), progress);
+        soft.set_progress(&member_id, progress, ctx.budgets);
         if let Some(asked_by) = soft.shutdown_asked_by(request.shutdown_application.then_some(&member_id)) {
             response.status.get_or_insert_default().push(shutdown_status(asked_by));
         }
@@ -175,7 +175,7 @@ impl Groups {
         if draft.group.is_empty() {
             self.streams.remove(&draft.id);
         } else if let Some(soft) = self.streams.get_mut(&draft.id) {
-            soft.progress.remove(member_id);
+            soft.forget_progress(member_id);
         }
     }
 

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
-use raftsman_types::{Caller, MonotonicTime};
+use raftsman_protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
+use raftsman_types::{BudgetCharge, Caller, MonotonicTime};
 
-use super::progress::Progress;
+use super::progress::{Progress, offsets_bytes};
 use super::survey::Survey;
+use crate::runtime::{Budget, Budgets};
 
 /// The timeout after which the creation of internal topics is retried.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,6 +25,8 @@ pub(in crate::groups) struct SoftState {
     shutdown: Option<Str>,
     /// The task offsets that each member has reported, by member id.
     pub(super) progress: HashMap<Str, Progress>,
+    /// The memory of `progress`.
+    charge: Option<BudgetCharge>,
     pub(super) survey: Option<Arc<Survey>>,
     /// The earliest time of the next attempt to create internal topics.
     next_creation: MonotonicTime,
@@ -40,6 +44,32 @@ pub struct TopicsToCreate {
 }
 
 impl SoftState {
+    pub(super) fn set_progress(&mut self, member_id: &Str, progress: Progress, budgets: &Budgets) {
+        let added = progress.bytes();
+        let removed = self.progress.insert(member_id.clone(), progress).map_or(0, |before| before.bytes());
+        let charge = self.charge.get_or_insert_with(|| budgets.charge(Budget::Groups));
+        charge.set(charge.bytes() + added - removed);
+    }
+
+    pub(super) fn forget_progress(&mut self, member_id: &Str) {
+        if let Some((progress, charge)) = self.progress.remove(member_id).zip(self.charge.as_mut()) {
+            charge.set(charge.bytes() - progress.bytes());
+        }
+    }
+
+    pub(in crate::groups) fn bytes(&self) -> usize {
+        self.charge.as_ref().map_or(0, BudgetCharge::bytes)
+    }
+
+    /// The memory that the task offsets in a heartbeat would add to `soft`.
+    pub(in crate::groups) fn growth(soft: Option<&SoftState>, request: &StreamsGroupHeartbeatRequest) -> usize {
+        let known = soft.and_then(|soft| soft.progress.get(&request.member_id));
+        let reached = request.task_offsets.as_ref().or(known.map(|known| &known.reached));
+        let ends = request.task_end_offsets.as_ref().or(known.and_then(|known| known.ends.as_ref()));
+        let after: usize = reached.into_iter().chain(ends).map(|offsets| offsets_bytes(offsets)).sum();
+        after.saturating_sub(known.map_or(0, Progress::bytes))
+    }
+
     /// Returns the id of the first member that requested the application's shutdown. `asking` is the sender's id if the
     /// current heartbeat requests a shutdown. It is stored unless another member asked earlier.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use raftsman_coordinator::Incident;
 use raftsman_coordinator::runtime::{
-    DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd, WriteId,
+    Budgets, DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
+    WriteId,
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{ErrorCode, MonotonicTime, ProducerId, WallTime};
@@ -70,6 +71,7 @@ pub enum Entry<R> {
 pub struct Bench<M: Machine> {
     pub shard: Shard<M>,
     pub config: Arc<M::Config>,
+    pub budgets: Arc<Budgets>,
     pub log: Vec<Entry<M::Record>>,
     pub commits: bool,
     pub reject_next: Option<ErrorCode>,
@@ -88,9 +90,11 @@ pub struct Bench<M: Machine> {
 impl<M: Machine> Bench<M> {
     pub fn new(config: M::Config) -> Bench<M> {
         let config = Arc::new(config);
+        let budgets = Arc::default();
         Bench {
-            shard: Shard::load(Arc::clone(&config), Stored::default(), now(0)),
+            shard: Shard::load(Arc::clone(&config), Arc::clone(&budgets), Stored::default(), now(0)),
             config,
+            budgets,
             log: Vec::new(),
             commits: true,
             reject_next: None,
@@ -110,6 +114,9 @@ impl<M: Machine> Bench<M> {
         let id = RequestId(self.next_request);
         self.next_request += 1;
         let origin = Origin { request: id, version, client_id: client_id.into(), client_host: "/127.0.0.1".into() };
+        if let Some(demand) = self.shard.demand(&origin, request).filter(|demand| !self.budgets.admits(demand)) {
+            return (id, vec![Seen::Responded(id, RequestOutcome::Rejected(demand.error))]);
+        }
         (id, self.step(Event::Request(&origin, request)))
     }
 
@@ -230,7 +237,10 @@ impl<M: Machine> Bench<M> {
 
     /// Loads the shard again from its log.
     pub fn reload(&mut self) {
-        self.shard = Shard::load(Arc::clone(&self.config), self.replayed(), now(self.now_ms));
+        // A broker also drops the old shard first, which releases its part of the budgets.
+        self.shard = Shard::load(Arc::clone(&self.config), Arc::default(), Stored::default(), now(0));
+        self.shard =
+            Shard::load(Arc::clone(&self.config), Arc::clone(&self.budgets), self.replayed(), now(self.now_ms));
         self.committed = WriteId(0);
         self.calls.clear();
         assert!(self.tell_topics().is_empty(), "nothing happens before a request or a timer");

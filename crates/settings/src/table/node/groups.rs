@@ -2,6 +2,12 @@ use crate::table::*;
 
 settings! {
     OfNode:
+    GROUPS_MAX_BYTES: i64 = "groups.max.bytes", LONG, "-1", Running, Live WhereSet;
+        "Memory for the groups that a broker coordinates and their members. Beyond it, new groups are rejected. \
+         -1 derives it from the memory limit."
+    OFFSETS_MAX_BYTES: i64 = "offsets.max.bytes", LONG, "-1", Running, Live WhereSet;
+        "Memory for a broker's committed offsets and share group state. Beyond it, new groups cannot store offsets. \
+         -1 derives it from the memory limit."
     GROUP_INITIAL_REBALANCE_DELAY_MS: i32 = "group.initial.rebalance.delay.ms", INT, "3000", AtStart, Live;
         "How long an empty classic group waits for more members before its first rebalance. Defaults to 0 in a \
          single-node cluster."

@@ -4,6 +4,9 @@ settings! {
     OfNode:
     TRANSACTION_MAX_TIMEOUT_MS: i32 = "transaction.max.timeout.ms", int(1), "900000", AtStart, Live;
         "Maximum transaction timeout that a producer may request."
+    TRANSACTIONAL_IDS_MAX_BYTES: i64 = "transactional.ids.max.bytes", LONG, "-1", Running, Live WhereSet;
+        "Memory for the transactional IDs that a broker coordinates. Beyond it, new IDs are rejected. \
+         -1 derives it from the memory limit."
     TRANSACTIONAL_ID_EXPIRATION_MS: i32 = "transactional.id.expiration.ms", int(1), "604800000", AtStart, Live;
         "Idle time after which a transactional ID expires."
     TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS: i32 =

@@ -128,7 +128,8 @@ impl BrokerProcess {
         };
         let client_host = Str::from(format!("/{host}"));
         let version = if matches!(request, Request::OffsetCommit(_)) { COMMIT_VERSION } else { VERSION };
-        let request_context = RequestContext { version, client_id: Str::from(host), client_host };
+        let request_context =
+            RequestContext { version, client_id: Str::from(host), client_host, ..RequestContext::this_broker() };
         if let Some(proof) = self.groups.coordinator.proof_of_leadership(&request, &self.replicas) {
             return self.groups.unproven.push(HeldRequest {
                 connection,

@@ -174,7 +174,7 @@ impl BrokerProcess {
 
 impl ShareStates {
     fn put(&mut self, asked_by: ShareStateCaller, request: Request) {
-        let request_context = RequestContext { version: 0, client_id: Str::default(), client_host: Str::default() };
+        let request_context = RequestContext { version: 0, ..RequestContext::this_broker() };
         let question = self.coordinator.ask(&request_context, request);
         self.questions.push((asked_by, question));
     }

@@ -100,7 +100,7 @@ impl BrokerProcess {
             self.transactions.responded.push((asked_by, rejection));
             return;
         }
-        let request_context = RequestContext { version, client_id: Str::default(), client_host: Str::default() };
+        let request_context = RequestContext { version, ..RequestContext::this_broker() };
         match self.transactions.coordinator.proof_of_leadership(&request, &self.replicas) {
             Some(proof) => self.transactions.unproven.push((asked_by, request_context, request, proof)),
             None => {

@@ -1,0 +1,163 @@
+//! Limits the producer state of all logs of a broker (`producer.ids.max.bytes`).
+//!
+//! Producers are evicted rather than rejected, because a follower and a restarting broker have to accept whatever the
+//! log contains. New and established producers have separate allowances, so that neither kind can displace the other.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use raftsman_types::{BudgetCharge, Counter, StateBudget};
+
+use super::state::ProducerState;
+
+/// The average memory for one producer in one log, including the free slots of the hash table.
+pub const PRODUCER_BYTES: usize = 200;
+
+/// The producers that a log may keep even if the budget is exhausted.
+const MIN_KEPT: ProducerCounts = ProducerCounts { new: 4, established: 8 };
+
+/// Numbers of producers without an open transaction.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ProducerCounts {
+    /// Producers that have written at most one batch to the log.
+    pub new: usize,
+    pub established: usize,
+}
+
+impl ProducerCounts {
+    /// Divides `capacity` between these producers. Established producers are entitled to three quarters, and either
+    /// kind may use what the other leaves.
+    pub(super) fn allowances(self, capacity: usize) -> ProducerCounts {
+        let for_new = capacity.div_ceil(4);
+        ProducerCounts {
+            new: capacity - self.established.min(capacity - for_new),
+            established: capacity - self.new.min(for_new),
+        }
+    }
+}
+
+/// The memory for producer state that the logs of a broker share.
+#[derive(Debug, Default)]
+pub struct ProducerBudget {
+    pub memory: Arc<StateBudget>,
+    /// Producers that logs have evicted to stay within the budget.
+    pub evicted: Counter,
+    new: AtomicUsize,
+    established: AtomicUsize,
+    logs_with_producers: AtomicUsize,
+    opening_logs: AtomicUsize,
+}
+
+impl ProducerBudget {
+    /// Runs `open`, and meanwhile reserves a share for each of the `count` logs that it opens.
+    pub fn while_opening<T>(&self, count: usize, open: impl FnOnce() -> T) -> T {
+        self.opening_logs.fetch_add(count, Ordering::Relaxed);
+        let opened = open();
+        self.opening_logs.fetch_sub(count, Ordering::Relaxed);
+        opened
+    }
+
+    /// Whether it is time to apply [`ProducerBudget::fair_limits`] to all logs.
+    pub fn is_nearly_full(&self) -> bool {
+        self.memory.used() > self.memory.limit() / 16 * 15
+    }
+
+    /// Returns the highest limits per log with which `logs` use at most 7/8 of the budget. Only the logs with the most
+    /// producers lose any.
+    pub fn fair_limits(&self, logs: &[ProducerCounts]) -> ProducerCounts {
+        let allowed = self.counts().allowances(self.capacity() / 8 * 7);
+        let new = fair_limit(logs.iter().map(|log| log.new).collect(), allowed.new);
+        let established = fair_limit(logs.iter().map(|log| log.established).collect(), allowed.established);
+        ProducerCounts { new: new.max(MIN_KEPT.new), established: established.max(MIN_KEPT.established) }
+    }
+
+    /// Returns the limits for a log that grows while the budget is exhausted. The share is halved, because idle logs
+    /// keep more than theirs until the fair limits are applied.
+    fn overflow_limits(&self) -> ProducerCounts {
+        let counts = self.counts();
+        let allowed = counts.allowances(self.capacity());
+        let logs = self.logs_with_producers.load(Ordering::Relaxed).max(self.opening_logs.load(Ordering::Relaxed));
+        let share = |count, allowed: usize| if count > allowed { allowed / logs.max(1) / 2 } else { usize::MAX };
+        ProducerCounts {
+            new: share(counts.new, allowed.new).max(MIN_KEPT.new),
+            established: share(counts.established, allowed.established).max(MIN_KEPT.established),
+        }
+    }
+
+    fn capacity(&self) -> usize {
+        self.memory.limit() / PRODUCER_BYTES
+    }
+
+    fn counts(&self) -> ProducerCounts {
+        ProducerCounts { new: self.new.load(Ordering::Relaxed), established: self.established.load(Ordering::Relaxed) }
+    }
+}
+
+/// Returns the highest limit for which the sum of the limited `counts` is at most `total` (max-min fairness).
+fn fair_limit(mut counts: Vec<usize>, mut total: usize) -> usize {
+    counts.sort_unstable();
+    for (index, count) in counts.iter().enumerate() {
+        let share = total / (counts.len() - index);
+        if *count > share {
+            return share;
+        }
+        total -= count;
+    }
+    usize::MAX
+}
+
+/// One log's part of the [`ProducerBudget`].
+#[derive(Debug)]
+pub(crate) struct ProducerCharge {
+    budget: Arc<ProducerBudget>,
+    memory: BudgetCharge,
+    counts: ProducerCounts,
+}
+
+impl ProducerCharge {
+    pub(crate) fn new(budget: Arc<ProducerBudget>) -> ProducerCharge {
+        let memory = BudgetCharge::new(Arc::clone(&budget.memory));
+        ProducerCharge { budget, memory, counts: ProducerCounts::default() }
+    }
+
+    /// Charges for `producers`, and evicts some of them if the budget is exhausted.
+    pub(crate) fn update(&mut self, producers: &mut ProducerState) {
+        let has_grown = producers.len() * PRODUCER_BYTES > self.memory.bytes();
+        self.set(producers.counts(), producers.len());
+        if !has_grown || self.budget.memory.used() <= self.budget.memory.limit() {
+            return;
+        }
+        let limits = self.budget.overflow_limits();
+        let ProducerCounts { new, established } = self.counts;
+        // An eviction visits all producers of the log, so it waits until it can remove a sixteenth of them.
+        if new.saturating_sub(limits.new) + established.saturating_sub(limits.established) > producers.len() / 16 {
+            self.evict(producers, limits);
+        }
+    }
+
+    pub(crate) fn evict(&mut self, producers: &mut ProducerState, limits: ProducerCounts) {
+        let before = producers.len();
+        producers.evict(limits);
+        self.budget.evicted.add((before - producers.len()) as u64);
+        self.set(producers.counts(), producers.len());
+    }
+
+    fn set(&mut self, counts: ProducerCounts, producers: usize) {
+        let replace = |total: &AtomicUsize, before: usize, after: usize| {
+            if before != after {
+                total.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
+            }
+        };
+        replace(&self.budget.new, self.counts.new, counts.new);
+        replace(&self.budget.established, self.counts.established, counts.established);
+        replace(&self.budget.logs_with_producers, self.memory.bytes().min(1), producers.min(1));
+        self.counts = counts;
+        self.memory.set(producers * PRODUCER_BYTES);
+    }
+}
+
+impl Drop for ProducerCharge {
+    fn drop(&mut self) {
+        self.set(ProducerCounts::default(), 0);
+    }
+}

@@ -1,0 +1,127 @@
+//! Random floods of short-lived producers on two brokers that share no budget. The model is what long-lived producers
+//! may expect: a retry gets its original offset, and the next batch is accepted, on either broker and after restarts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use proptest::prelude::*;
+use raftsman_log::{LogConfig, PRODUCER_BYTES, ProducerBudget};
+use raftsman_types::Offset;
+
+use super::rig::{NOW, Rig, producer_batch};
+
+const PARTITIONS: usize = 3;
+const CAPACITY: usize = 96;
+/// Writes one batch to each partition before all other producers, and then stays quiet.
+const QUIET: i64 = 0;
+/// The ids of busy producers are above those of the floods, so that only their second batch protects them.
+const BUSY: i64 = 1_000_000;
+
+#[derive(Debug, Clone)]
+enum Step {
+    Write { partition: usize, producer: i64 },
+    Flood { partition: usize, producers: usize },
+    Housekeeping { broker: usize },
+    Restart { broker: usize, is_clean: bool },
+    Failover,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        6 => (0..PARTITIONS, BUSY..BUSY + 12).prop_map(|(partition, producer)| Step::Write { partition, producer }),
+        3 => (0..PARTITIONS, 1..120usize).prop_map(|(partition, producers)| Step::Flood { partition, producers }),
+        1 => (0..2usize).prop_map(|broker| Step::Housekeeping { broker }),
+        1 => (0..2usize, any::<bool>()).prop_map(|(broker, is_clean)| Step::Restart { broker, is_clean }),
+        1 => Just(Step::Failover),
+    ]
+}
+
+struct Broker {
+    budget: Arc<ProducerBudget>,
+    logs: [Rig; PARTITIONS],
+}
+
+impl Broker {
+    fn new() -> Broker {
+        let logs = [(); PARTITIONS].map(|()| Rig::new(LogConfig { max_producer_ids: 80, ..LogConfig::default() }));
+        let mut broker = Broker { budget: Arc::default(), logs };
+        broker.budget.memory.set_limit(CAPACITY * PRODUCER_BYTES);
+        broker.restart(true);
+        broker
+    }
+
+    fn restart(&mut self, is_clean: bool) {
+        for rig in &mut self.logs {
+            if is_clean {
+                rig.restart();
+            } else {
+                rig.fs.kill();
+                rig.open_again(false, 0);
+            }
+        }
+        assert_eq!(self.budget.memory.used(), 0, "closed logs release their memory");
+        let grant = |rig: &mut Rig| rig.log.set_producer_budget(Arc::clone(&self.budget));
+        self.budget.while_opening(PARTITIONS, || self.logs.iter_mut().for_each(grant));
+    }
+
+    fn housekeeping(&mut self) {
+        let limits = self.budget.fair_limits(&self.logs.each_ref().map(|rig| rig.log.evictable_producers()));
+        self.logs.iter_mut().for_each(|rig| rig.log.evict_producers(limits));
+        assert!(!self.budget.is_nearly_full());
+    }
+
+    fn check_memory(&self) {
+        let producers: usize = self.logs.iter().map(|rig| rig.log.producer_count()).sum();
+        assert_eq!(self.budget.memory.used(), producers * PRODUCER_BYTES);
+        assert!(producers <= 2 * CAPACITY, "{producers} producers");
+    }
+}
+
+fn write([leader, follower]: &mut [Broker; 2], partition: usize, producer: i64, sequence: i32) -> (i32, Offset) {
+    let appended = leader.logs[partition].append(producer_batch(producer, 0, sequence, 1), 0);
+    assert_eq!(appended.duplicate_of, None);
+    follower.logs[partition].log.append_as_follower(appended.bytes, NOW).expect("replicated");
+    (sequence, appended.first_offset)
+}
+
+fn run(steps: Vec<Step>) {
+    let mut brokers = [Broker::new(), Broker::new()];
+    let mut last_batches: BTreeMap<(usize, i64), (i32, Offset)> = BTreeMap::new();
+    let mut short_lived = QUIET + 1..;
+    for partition in 0..PARTITIONS {
+        last_batches.insert((partition, QUIET), write(&mut brokers, partition, QUIET, 0));
+    }
+    for step in steps {
+        match step {
+            Step::Write { partition, producer } => {
+                let last = last_batches.entry((partition, producer));
+                let last = last.or_insert_with(|| write(&mut brokers, partition, producer, 0));
+                *last = write(&mut brokers, partition, producer, last.0 + 1);
+            }
+            Step::Flood { partition, producers } => {
+                for producer in short_lived.by_ref().take(producers) {
+                    write(&mut brokers, partition, producer, 0);
+                    let retry = brokers[0].logs[partition].append(producer_batch(producer, 0, 0, 1), 0);
+                    assert!(retry.duplicate_of.is_some(), "the newest producer is kept");
+                }
+            }
+            Step::Housekeeping { broker } => brokers[broker].housekeeping(),
+            Step::Restart { broker, is_clean } => brokers[broker].restart(is_clean),
+            Step::Failover => brokers.swap(0, 1),
+        }
+        brokers.iter().for_each(Broker::check_memory);
+        for (&(partition, producer), &(sequence, offset)) in &last_batches {
+            let retry = brokers[0].logs[partition].append(producer_batch(producer, 0, sequence, 1), 0);
+            assert_eq!(retry.duplicate_of, Some((offset, offset)), "producer {producer} in partition {partition}");
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 24, ..ProptestConfig::default() })]
+
+    #[test]
+    fn long_lived_producers_survive_floods(steps in prop::collection::vec(step(), 1..60)) {
+        run(steps);
+    }
+}
