@@ -20,6 +20,7 @@ mod log_dirs;
 pub mod metrics;
 mod mistakes;
 mod operations;
+mod overload;
 pub mod proxy;
 pub mod registry;
 mod schemas;

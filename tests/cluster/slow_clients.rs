@@ -2,6 +2,7 @@
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -9,37 +10,45 @@ use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopi
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
 use raftsman_records::{BatchBuilder, Compression, split_batches};
-use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, Protection, WAIT_TIMEOUT, http, wait_until};
 use raftsman_types::LeaderEpoch;
 
 use super::wire;
 
-const MIB: usize = 1 << 20;
+pub(super) const MIB: usize = 1 << 20;
 const TOPIC: &str = "t";
 const VERSION: i16 = 7;
-const USED: &str = "raftsman_memory_budget_used_bytes{budget=\"responses\"}";
+pub(super) const USED: &str = "raftsman_memory_budget_used_bytes{budget=\"responses\"}";
 
-struct Broker {
-    cluster: ProcessCluster,
-    address: SocketAddr,
+pub(super) struct Broker {
+    pub(super) cluster: ProcessCluster,
+    pub(super) address: SocketAddr,
     health: SocketAddr,
     partitions: usize,
 }
 
 impl Broker {
-    fn start(partitions: usize, settings: &[(&str, &str)], launcher: &[&str]) -> Broker {
+    fn start(partitions: usize, settings: &[(&str, &str)]) -> Broker {
+        Broker::start_with(partitions, settings, |_| {})
+    }
+
+    pub(super) fn start_with(
+        partitions: usize,
+        settings: &[(&str, &str)],
+        prepare: impl FnOnce(&mut ProcessNode),
+    ) -> Broker {
         let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, settings));
         let node = cluster.node(1);
         let (address, health) = (node.client_address, node.free_address());
         node.set("health.listener", &health.to_string());
-        node.launch_through(launcher);
+        prepare(node);
         cluster.start_nodes();
         cluster.tools().create_topic(TOPIC, partitions, 1);
         Broker { cluster, address, health, partitions }
     }
 
     /// Appends a batch of one record.
-    fn produce(&self, partition: usize, bytes: usize) {
+    pub(super) fn produce(&self, partition: usize, bytes: usize) {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.append(-1, None, Some(&vec![7; bytes]), &[]);
         let data =
@@ -56,7 +65,7 @@ impl Broker {
         });
     }
 
-    fn metric(&self, series: &str) -> usize {
+    pub(super) fn metric(&self, series: &str) -> usize {
         let page = http::get(self.health, "/metrics");
         let value = page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse().ok());
         value.unwrap_or_else(|| panic!("no {series} in {page}"))
@@ -67,14 +76,15 @@ fn frame<R: Request>(request: &R) -> Bytes {
     frame_of_version(request, VERSION)
 }
 
-fn frame_of_version<R: Request>(request: &R, api_version: i16) -> Bytes {
+pub(super) fn frame_of_version<R: Request>(request: &R, api_version: i16) -> Bytes {
     let header = RequestHeader { api_key: R::KEY.code(), api_version, correlation_id: 1, client_id: None };
     encode_request(&header, request).expect("the request is valid").into_contiguous()
 }
 
 /// Replays the topic with the default fetch sizes of clients.
-struct Consumer {
+pub(super) struct Consumer {
     stream: TcpStream,
+    first_partition: i32,
     offsets: Vec<i64>,
     received: Vec<u8>,
     responses_with_records: usize,
@@ -82,9 +92,15 @@ struct Consumer {
 
 impl Consumer {
     fn start(broker: &Broker) -> Consumer {
-        let (stream, offsets) = (wire::connect(broker.address), vec![0; broker.partitions]);
+        Consumer::of(broker, 0..broker.partitions)
+    }
+
+    pub(super) fn of(broker: &Broker, partitions: Range<usize>) -> Consumer {
+        let first_partition = partitions.start as i32;
+        let (stream, offsets) = (wire::connect(broker.address), vec![0; partitions.len()]);
         stream.set_nonblocking(true).expect("a socket can be non-blocking");
-        let mut consumer = Consumer { stream, offsets, received: Vec::new(), responses_with_records: 0 };
+        let mut consumer =
+            Consumer { stream, first_partition, offsets, received: Vec::new(), responses_with_records: 0 };
         consumer.fetch();
         consumer
     }
@@ -96,7 +112,7 @@ impl Consumer {
             partition_max_bytes: MIB as i32,
             ..Default::default()
         };
-        let partitions = (0..).zip(&self.offsets).map(from).collect();
+        let partitions = (self.first_partition..).zip(&self.offsets).map(from).collect();
         let topics = vec![FetchTopic { topic: TOPIC.into(), partitions, ..Default::default() }];
         let request =
             FetchRequest { topics, max_wait_ms: 500, min_bytes: 1, max_bytes: 50 << 20, ..Default::default() };
@@ -104,7 +120,7 @@ impl Consumer {
     }
 
     /// Reads at most this many bytes. Fetches again after a whole response.
-    fn read(&mut self, bytes: usize) {
+    pub(super) fn read(&mut self, bytes: usize) {
         match (&self.stream).take(bytes as u64).read_to_end(&mut self.received) {
             Ok(read) => assert_eq!(read, bytes, "the broker has closed the connection of a consumer that reads"),
             Err(error) => assert_eq!(error.kind(), ErrorKind::WouldBlock, "{error}"),
@@ -121,7 +137,7 @@ impl Consumer {
         let before = self.records();
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             assert_eq!(partition.error_code, 0);
-            let offset = &mut self.offsets[partition.partition_index as usize];
+            let offset = &mut self.offsets[(partition.partition_index - self.first_partition) as usize];
             for batch in split_batches(partition.records.unwrap_or_default().into_contiguous(), false) {
                 let batch = batch.expect("the batch is whole");
                 batch.check_crc().expect("the batch is intact");
@@ -133,7 +149,7 @@ impl Consumer {
         self.fetch();
     }
 
-    fn records(&self) -> usize {
+    pub(super) fn records(&self) -> usize {
         self.offsets.iter().sum::<i64>() as usize
     }
 }
@@ -146,7 +162,7 @@ fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
         ("queued.max.request.bytes", "1000000"),
         ("message.max.bytes", "20000000"),
     ];
-    let broker = Broker::start(1, &settings, &[]);
+    let broker = Broker::start(1, &settings);
     broker.produce(0, 12_000_000);
     let never_read = Vec::from_iter((0..3).map(|_| Consumer::start(&broker)));
     wait_until("a fetch to wait for memory", WAIT_TIMEOUT, || broker.metric("raftsman_fetch_memory_waits_total ") > 0);
@@ -171,7 +187,7 @@ fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
     for is_enabled in [true, false] {
         // The first batch of each partition is in a sealed segment, which the cache of recent batches does not serve.
         let enable = is_enabled.to_string();
-        let broker = Broker::start(12, &[("fetch.zero.copy.enable", &enable), ("log.segment.bytes", "1048576")], &[]);
+        let broker = Broker::start(12, &[("fetch.zero.copy.enable", &enable), ("log.segment.bytes", "1048576")]);
         (0..24).for_each(|batch| broker.produce(batch % 12, 1_000_000));
         // If the kernel has evicted the batches, the first consumer has them verified for the second.
         for _ in 0..2 {
@@ -209,10 +225,53 @@ fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
     }
 }
 
+#[test]
+fn a_node_serves_large_fetches_under_a_system_call_filter() {
+    let broker = Broker::start_with(1, &[("log.segment.bytes", "1048576")], ProcessNode::start_hardened);
+    (0..2).for_each(|_| broker.produce(0, 1_000_000));
+    for _ in 0..2 {
+        let mut consumer = Consumer::start(&broker);
+        wait_until("the consumer to read everything", WAIT_TIMEOUT, || {
+            consumer.read(2 * MIB);
+            consumer.records() == 2
+        });
+    }
+    broker.cluster.nodes[0].wait_for_line(&["does not allow mincore"]);
+}
+
+#[test]
+fn a_node_serves_tls_under_a_system_call_filter() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    cluster.close(Protection::MutualTls);
+    cluster.node(1).start_hardened();
+    cluster.wait_until_complete();
+    cluster.node(1).wait_for_line(&["does not allow setpriority"]);
+}
+
+/// The client closes only its sending side. The broker cannot tell the difference, and the test sees the fetch end.
+#[test]
+fn a_fetch_stops_waiting_for_min_bytes_when_its_client_disconnects() {
+    let broker = Broker::start(1, &[]);
+    broker.produce(0, 100_000);
+    let partitions = vec![FetchPartition { partition_max_bytes: 9 << 20, ..Default::default() }];
+    let topics = vec![FetchTopic { topic: TOPIC.into(), partitions, ..Default::default() }];
+    let request =
+        FetchRequest { topics, max_wait_ms: i32::MAX, min_bytes: 9 << 20, max_bytes: 9 << 20, ..Default::default() };
+    // A broker that pauses may drop the closed connection before it responds.
+    wait_until("the fetch to end", WAIT_TIMEOUT, || {
+        let mut stream = wire::connect(broker.address);
+        stream.write_all(&frame(&request)).expect("the request is read");
+        wait_until("the fetch to hold records", WAIT_TIMEOUT, || broker.metric(USED) > 0);
+        stream.shutdown(std::net::Shutdown::Write).expect("the socket is connected");
+        wire::read_response(&mut stream).is_some()
+    });
+    wait_until("all memory to be released", WAIT_TIMEOUT, || broker.metric(USED) == 0);
+}
+
 /// At this rate, the socket does not become writable within the time that closes a stalled connection.
 #[test]
 fn a_slow_consumer_stays_connected_while_the_budget_is_exhausted() {
-    let broker = Broker::start(1, &[("queued.max.response.bytes", "10000000"), ("message.max.bytes", "20000000")], &[]);
+    let broker = Broker::start(1, &[("queued.max.response.bytes", "10000000"), ("message.max.bytes", "20000000")]);
     broker.produce(0, 12_000_000);
     let mut consumer = Consumer::start(&broker);
     wait_until("the response", WAIT_TIMEOUT, || broker.metric(USED) > 0);
@@ -227,8 +286,7 @@ fn a_slow_consumer_stays_connected_while_the_budget_is_exhausted() {
 
 #[test]
 fn many_consumers_of_a_large_batch_stay_within_the_memory_limit() {
-    let launcher = ["prlimit", "--core=0", &format!("--data={}", 512 * MIB)];
-    let mut broker = Broker::start(1, &[("message.max.bytes", "30000000")], &launcher);
+    let mut broker = Broker::start_with(1, &[("message.max.bytes", "30000000")], |node| node.limit_memory(512 * MIB));
     broker.produce(0, 20_000_000);
     // After a restart the batch comes from the file.
     broker.cluster.node(1).stop(WAIT_TIMEOUT);
@@ -242,7 +300,7 @@ fn many_consumers_of_a_large_batch_stay_within_the_memory_limit() {
 #[ignore = "long: 200 consumers read 1 MB/s each for half a minute"]
 fn two_hundred_slow_consumers_advance_on_a_broker_with_512_mib() {
     for batch_bytes in [100_000, 1_000_000] {
-        let mut broker = Broker::start(50, &[], &["prlimit", "--core=0", &format!("--data={}", 512 * MIB)]);
+        let mut broker = Broker::start_with(50, &[], |node| node.limit_memory(512 * MIB));
         (0..100_000_000 / batch_bytes).for_each(|batch| broker.produce(batch % 50, batch_bytes));
         assert_eq!(broker.metric("raftsman_memory_limit_bytes "), 512 * MIB);
         let _never_read = Vec::from_iter((0..20).map(|_| Consumer::start(&broker)));

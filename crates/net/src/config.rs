@@ -12,6 +12,8 @@ pub struct NetworkConfig {
     /// `queued.max.request.bytes`: the total memory for requests that are being received or handled. Unlike in Kafka,
     /// it is limited by default. Responses have [their own budget](crate::ResponseBudget).
     pub queued_max_bytes: usize,
+    /// The total memory for requests that wait in the receive buffers of sockets.
+    pub receive_buffers_bytes: usize,
     /// The maximum number of requests per connection that have been received but have no response yet.
     pub max_in_flight_requests: usize,
     /// `max.connections`, for all listeners together. At the limit, new clients wait in the accept queue. Other brokers
@@ -71,6 +73,7 @@ impl Default for NetworkConfig {
             num_network_threads: 3,
             socket_request_max_bytes: 104_857_600,
             queued_max_bytes: 512 << 20,
+            receive_buffers_bytes: 128 << 20,
             max_in_flight_requests: 64,
             max_connections: MAX_CONNECTIONS,
             reserved_for_brokers: RESERVED_FOR_BROKERS,

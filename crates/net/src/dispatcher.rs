@@ -136,6 +136,9 @@ pub trait ConnectionDispatcher: Send {
         true
     }
 
+    /// Called at least once after the client has closed the connection. Running requests should stop waiting for data.
+    fn on_client_closed(&mut self) {}
+
     /// Ready when the connection should be closed to make the client refresh its metadata. The dispatched requests
     /// still get their responses, and later requests are discarded. Called whenever the connection is polled.
     fn poll_close(&mut self, _cx: &mut Context<'_>) -> Poll<()> {

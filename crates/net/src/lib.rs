@@ -51,6 +51,7 @@ pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};
 pub use liveness::ping_interval;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
+pub use platform::OptionalCalls;
 pub use provisional::ProvisionalAuth;
 pub use raftsman_sasl::Mechanism;
 pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, Side as TlsSide, TlsSettings};

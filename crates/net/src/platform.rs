@@ -1,25 +1,143 @@
 //! Linux-specific calls, with fallbacks for other systems.
 
-/// Lowers the calling thread's priority on Linux. Does nothing on other systems, where the niceness would apply to the
-/// whole process.
+#[cfg(target_os = "linux")]
+pub(crate) use linux::*;
+#[cfg(not(target_os = "linux"))]
+pub(crate) use portable::*;
+
+/// The system calls that a node can do without, and whether it may make them. The usual seccomp filters of systemd
+/// units exclude these calls, and kill a process that tries one.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct OptionalCalls {
+    /// `mincore`, for zero-copy reads.
+    pub query_page_cache: bool,
+    /// `setpriority`, for the handshake threads.
+    pub set_priority: bool,
+}
+
+impl OptionalCalls {
+    /// The first call may fork, so make it before the process locks files or uses much memory.
+    pub fn allowed() -> OptionalCalls {
+        static ALLOWED: std::sync::LazyLock<OptionalCalls> = std::sync::LazyLock::new(probe_optional_calls);
+        *ALLOWED
+    }
+}
+
+/// Lowers the calling thread's priority, if that is possible.
 pub(crate) fn lower_priority(niceness: i32) {
-    if cfg!(target_os = "linux")
+    if niceness != 0
+        && OptionalCalls::allowed().set_priority
         && let Err(error) = rustix::process::nice(niceness)
     {
         tracing::warn!("handshakes run at the same priority as requests: {error}");
     }
 }
 
-/// The bytes in a TCP socket's send buffer that the peer has not acknowledged.
 #[cfg(target_os = "linux")]
-pub(crate) fn unacknowledged_bytes(socket: &tokio::net::TcpStream) -> Option<i32> {
-    const SIOCOUTQ: rustix::ioctl::Opcode = 0x5411;
-    // SAFETY: the `SIOCOUTQ` ioctl writes exactly one `int`, for which the `Getter` provides an `i32`.
-    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
-    unsafe { rustix::ioctl::ioctl(socket, rustix::ioctl::Getter::<SIOCOUTQ, i32>::new()) }.ok()
+#[expect(unsafe_code, reason = "there are no safe bindings of these calls")]
+mod linux {
+    use std::os::fd::AsRawFd;
+    use std::{io, ptr};
+
+    use rustix::process::{DumpableBehavior, Pid, WaitOptions, set_dumpable_behavior, waitpid};
+    use socket2::SockRef;
+    use tokio::net::TcpStream;
+
+    use super::OptionalCalls;
+
+    pub(crate) fn probe_optional_calls() -> OptionalCalls {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let is_unfiltered = status.lines().any(|line| line.split_whitespace().eq(["Seccomp:", "0"]));
+        let is_allowed = |name: &str, consequence: &str, call: fn() -> bool| {
+            let is_allowed = is_unfiltered || succeeds_in_child(call);
+            if !is_allowed {
+                tracing::info!("the system call filter does not allow {name}, so {consequence}");
+            }
+            is_allowed
+        };
+        // SAFETY: the range is empty, so the call accesses no memory.
+        let query = || unsafe { libc::mincore(ptr::null_mut(), 0, [0].as_mut_ptr()) == 0 };
+        let nice = || rustix::process::nice(0).is_ok();
+        OptionalCalls {
+            query_page_cache: is_allowed("mincore", "zero-copy reads are off", query),
+            set_priority: is_allowed("setpriority", "TLS handshakes run at the same priority as requests", nice),
+        }
+    }
+
+    /// Runs `call`, which may only make system calls, in a child process. A process cannot read its own filter.
+    fn succeeds_in_child(call: fn() -> bool) -> bool {
+        // SAFETY: the child only makes system calls, so it needs no lock that another thread may have held.
+        let child = unsafe { libc::fork() };
+        if child == 0 {
+            // A child that the filter kills must not leave a core dump.
+            let has_succeeded = set_dumpable_behavior(DumpableBehavior::NotDumpable).is_ok() && call();
+            // SAFETY: the call takes no pointers and runs no exit handlers.
+            unsafe { libc::_exit(i32::from(!has_succeeded)) }
+        }
+        let wait = || waitpid(Pid::from_raw(child), WaitOptions::empty());
+        child > 0 && matches!(rustix::io::retry_on_intr(wait), Ok(Some((_, status))) if status.exit_status() == Some(0))
+    }
+
+    /// The bytes in a socket's send buffer that the peer has not acknowledged.
+    pub(crate) fn unacknowledged_bytes(socket: &TcpStream) -> io::Result<usize> {
+        const SIOCOUTQ: rustix::ioctl::Opcode = 0x5411;
+        // SAFETY: the `SIOCOUTQ` ioctl writes exactly one `int`, for which the `Getter` provides a `u32`.
+        Ok(unsafe { rustix::ioctl::ioctl(socket, rustix::ioctl::Getter::<SIOCOUTQ, u32>::new()) }? as usize)
+    }
+
+    /// Limits the bytes that wait in the send buffer. Bytes in flight stay unlimited, so a link with a long round trip
+    /// keeps its throughput. 0 restores the system's default.
+    pub(crate) fn limit_unsent_bytes(socket: &TcpStream, bytes: u32) -> io::Result<()> {
+        SockRef::from(socket).set_tcp_notsent_lowat(bytes)
+    }
+
+    /// Gives the receive buffer a fixed size.
+    pub(crate) fn fix_receive_buffer(socket: &TcpStream, bytes: usize) -> io::Result<()> {
+        // Linux doubles the value.
+        SockRef::from(socket).set_recv_buffer_size(bytes / 2)
+    }
+
+    /// Returns a fixed receive buffer to its earlier size, and to automatic tuning. Before Linux 5.14 the size stays
+    /// fixed, and is limited by `net.core.rmem_max`.
+    pub(crate) fn restore_receive_buffer(socket: &TcpStream, bytes: usize) -> io::Result<()> {
+        const SO_BUF_LOCK: i32 = 72;
+        let set = |option: i32, value: i32| {
+            // SAFETY: the call reads the four bytes of `value`, and the descriptor is open as long as `socket`.
+            let result =
+                unsafe { libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, option, (&raw const value).cast(), 4) };
+            if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+        };
+        fix_receive_buffer(socket, bytes)?;
+        set(SO_BUF_LOCK, 0)?;
+        // Automatic tuning only reacts to a higher throughput than ever before. A low-water mark makes the kernel grow
+        // the buffer immediately, regardless of `net.core.rmem_max`.
+        set(libc::SO_RCVLOWAT, (bytes / 2) as i32)?;
+        set(libc::SO_RCVLOWAT, 1)
+    }
 }
 
+/// Other systems do not charge socket buffers to a process, and a priority would apply to all its threads.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn unacknowledged_bytes(_socket: &tokio::net::TcpStream) -> Option<i32> {
-    None
+mod portable {
+    use std::io;
+
+    use tokio::net::TcpStream;
+
+    pub(crate) fn probe_optional_calls() -> super::OptionalCalls {
+        super::OptionalCalls::default()
+    }
+
+    pub(crate) fn unacknowledged_bytes(_socket: &TcpStream) -> io::Result<usize> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) fn limit_unsent_bytes(_socket: &TcpStream, _bytes: u32) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) fn fix_receive_buffer(_socket: &TcpStream, _bytes: usize) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) use fix_receive_buffer as restore_receive_buffer;
 }

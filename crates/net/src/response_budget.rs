@@ -1,21 +1,29 @@
 //! The memory for responses that clients have not read yet.
 //!
-//! A fetch reserves memory before it reads records. The connection releases that memory as it writes the records to the
-//! socket. The amount that one response may reserve, called its share, shrinks as the budget fills up. Slow clients
-//! therefore get equal, small responses. If no memory is free, fetches wait in order of arrival, and connections whose
-//! clients read nothing are closed.
+//! A fetch reserves memory before it reads records. The connection releases that memory as the client's TCP stack
+//! acknowledges the records. The amount that one response may reserve, called its share, shrinks as the budget fills
+//! up. Slow clients therefore get equal, small responses. If no memory is free, fetches wait in order of arrival, and
+//! connections whose clients read nothing are closed.
 //!
 //! A batch that exceeds the response's share is sent only if a quarter of the budget stays free. Fetches of such
 //! batches wait in a separate queue, so that they do not delay consumers of small batches.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
 
 use raftsman_types::Counter;
 use tokio::sync::{Mutex, Notify};
 
 /// The minimum memory granted to a response. If less is free, a fetch waits instead of sending a tiny response.
 const MIN_SHARE_BYTES: usize = 32 << 10;
+/// How long a client may read nothing while others wait for its memory.
+pub(crate) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The stall timeout for up to [`SMALL_RESPONSE_BYTES`], which is the default request timeout of clients. A full
+/// receive buffer reopens in steps of about 100 kB, so a slow client shows no progress for a long time.
+const SMALL_STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// A client that reads too slowly for [`STALL_TIMEOUT`] could not read much more within its request timeout.
+const SMALL_RESPONSE_BYTES: usize = 512 << 10;
 
 /// The memory that the responses of all connections may use together (`queued.max.response.bytes`).
 #[derive(Debug)]
@@ -72,6 +80,11 @@ impl ResponseBudget {
     /// Whether fetches are waiting for memory, or the whole budget is in use.
     pub fn is_exhausted(&self) -> bool {
         self.has_waiters() || self.used() >= self.limit
+    }
+
+    /// Whether half of the budget is in use, so that responses are small.
+    pub fn is_scarce(&self) -> bool {
+        self.used() >= self.limit / 2
     }
 
     /// Creates an empty reservation.
@@ -189,6 +202,12 @@ impl Reservation {
             }
             queue.released.notified().await;
         }
+    }
+
+    /// How long the client may read nothing before it is disconnected, or `None` if nobody needs this memory.
+    pub(crate) fn stall_timeout(&self) -> Option<Duration> {
+        let is_tolerated = self.reserved <= SMALL_RESPONSE_BYTES && self.budget.share_queue.is_empty();
+        self.budget.is_exhausted().then_some(if is_tolerated { SMALL_STALL_TIMEOUT } else { STALL_TIMEOUT })
     }
 
     /// Resizes the reservation even if that exceeds the budget. Use this for bytes that are already in memory.
@@ -316,6 +335,20 @@ mod tests {
         unread.pop();
         assert!(large().is_none(), "a newcomer does not overtake");
         assert!(is_ready(waiting));
+    }
+
+    #[test]
+    fn a_small_response_may_stall_for_longer_unless_all_fetches_wait() {
+        let budget = ResponseBudget::new(8 * MIB);
+        let [mut small, mut large, mut next, mut last] = std::array::from_fn(|_| budget.reservation());
+        assert!(small.fill(100_000) && large.fill(6 * MIB) && !next.fill(MIB));
+        assert_eq!([small.stall_timeout(), large.stall_timeout()], [None, None]);
+        let (mut next, mut last) = (pin!(next.wait()), pin!(last.wait()));
+        assert!(!is_ready(next.as_mut()));
+        assert_eq!([small.stall_timeout(), large.stall_timeout()], [Some(SMALL_STALL_TIMEOUT), Some(STALL_TIMEOUT)]);
+        large.resize(8 * MIB);
+        assert!(!is_ready(last.as_mut()));
+        assert_eq!(small.stall_timeout(), Some(STALL_TIMEOUT));
     }
 
     #[test]

@@ -126,8 +126,8 @@ pub struct Directories {
 
 impl Directories {
     /// Allows zero-copy reads, whose pipes get a quarter as many file descriptors as the segment files.
-    pub fn enable_zero_copy(&self) {
-        self.zero_copy.enable(open_log_files(Machine::detect()) / 4);
+    pub fn enable_zero_copy(&self, max_memory_bytes: usize) {
+        self.zero_copy.enable(open_log_files(Machine::detect()) / 4, max_memory_bytes);
     }
 
     /// Opens every directory of `log.dirs` and, for a controller, that of the metadata log. New

@@ -85,6 +85,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
     let half_of_cores = (machine.cores / 2).min(MAX_DEFAULT_NETWORK_THREADS);
     let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
+    let memory = budgets(settings, machine.memory_bytes)?;
     Ok(NetworkConfig {
         // Network threads also handle requests, so more threads than cores would not make them
         // faster.
@@ -94,7 +95,8 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
             false => threads.max(2 * replica_fetchers(settings, machine)?).max(half_of_cores).min(machine.cores),
         },
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
-        queued_max_bytes: budgets(settings, machine.memory_bytes)?.requests,
+        queued_max_bytes: memory.requests,
+        receive_buffers_bytes: memory.receive_buffers,
         max_connections,
         reserved_for_brokers: RESERVED_FOR_BROKERS.min((machine.open_files / 16).max(1)),
         max_connections_per_ip: match settings.is_given(node::MAX_CONNECTIONS_PER_IP) {
@@ -216,7 +218,7 @@ mod tests {
     fn limits_are_derived_from_the_machine_by_default() {
         let small = with(&[], SMALL).unwrap();
         assert_eq!((small.max_connections, small.max_connections_per_ip), (128, 64));
-        assert_eq!((small.queued_max_bytes, small.num_network_threads), (128 << 20, 2));
+        assert_eq!((small.queued_max_bytes, small.num_network_threads), (96 << 20, 2));
         let large = with(&[], LARGE).unwrap();
         assert_eq!((large.max_connections, large.max_connections_per_ip), (100_000, 50_000));
         assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 32));

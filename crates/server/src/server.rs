@@ -2,16 +2,18 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
+use raftsman_broker::config::MemoryBudgets;
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
 use raftsman_config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
+use raftsman_net::OptionalCalls;
 use raftsman_types::StableSort;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind, remember_binding};
 use crate::directories::{Directories, DirectoriesError, check_metadata_location};
-use crate::memory::check_budgets;
+use crate::memory::{check_budgets, memory_limit};
 use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
@@ -65,6 +67,8 @@ impl Server {
     /// After an error nothing is left running.
     pub fn start(mut config: ServerConfig, bound: Option<Vec<BoundListener>>) -> Result<ServerHandle, StartError> {
         raise_open_files();
+        // Probe now, while a fork is cheap and copies no file lock.
+        OptionalCalls::allowed();
         check_open_files(config.roles.broker && config.roles.controller)?;
         let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
@@ -128,8 +132,10 @@ fn prepare_directories(config: &ServerConfig) -> Result<Directories, Directories
         check_metadata_location(&config.log_dirs, configured)?;
     }
     let directories = Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)?;
-    if config.settings.flag(raftsman_settings::node::FETCH_ZERO_COPY_ENABLE) {
-        directories.enable_zero_copy();
+    if config.settings.flag(raftsman_settings::node::FETCH_ZERO_COPY_ENABLE)
+        && OptionalCalls::allowed().query_page_cache
+    {
+        directories.enable_zero_copy(MemoryBudgets::within(memory_limit()).pinned_pages);
     }
     Ok(directories)
 }

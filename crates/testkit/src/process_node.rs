@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::crash::{is_crash, read_text};
 use crate::disk_faults::FaultyDisk;
+use crate::memory_limit::MemoryLimit;
 use crate::{WAIT_TIMEOUT, crash_in, free_ports, raftsman_binary, report_crash, wait_until_some};
 
 /// A `raftsman server` process that can be killed and started again with the same addresses and
@@ -20,6 +21,7 @@ pub struct ProcessNode {
     /// Whether the settings are passed in a file instead of as `--override`.
     uses_file: bool,
     launcher: Vec<String>,
+    memory_limit: Option<MemoryLimit>,
     program: Option<PathBuf>,
     disk: Option<FaultyDisk>,
     environment: Vec<(String, String)>,
@@ -44,6 +46,7 @@ impl ProcessNode {
             settings,
             uses_file: false,
             launcher: Vec::new(),
+            memory_limit: None,
             program: None,
             disk: None,
             environment: Vec::new(),
@@ -67,7 +70,8 @@ impl ProcessNode {
         std::fs::create_dir_all(&self.directory).expect("the node's directory can be made");
         let output = self.output_file();
         let program = self.program.clone().unwrap_or_else(raftsman_binary);
-        let mut words = self.launcher.iter().map(OsString::from).chain([program.into()]);
+        let launcher = self.memory_limit.iter().flat_map(MemoryLimit::launcher).chain(self.launcher.clone());
+        let mut words = launcher.map(OsString::from).chain([program.into()]);
         let mut command = Command::new(words.next().expect("there is the program at least"));
         command.args(words).args(arguments);
         if self.uses_file {
@@ -227,6 +231,15 @@ impl ProcessNode {
     /// process id is the node's. An empty one removes it.
     pub fn launch_through(&mut self, launcher: &[&str]) {
         self.launcher = launcher.iter().map(|word| (*word).to_owned()).collect();
+    }
+
+    /// Limits the memory of the next starts with a cgroup. If this user cannot create one, limits only the heap.
+    pub fn limit_memory(&mut self, bytes: usize) {
+        self.memory_limit = Some(MemoryLimit::new(bytes));
+    }
+
+    pub fn has_cgroup(&self) -> bool {
+        matches!(self.memory_limit, Some(MemoryLimit::Cgroup(_)))
     }
 
     /// Sets the `raftsman` program of the next starts. `None` is the one that is tested.

@@ -27,7 +27,7 @@ impl Node {
         let (proxy, console) = (node.free_address(), node.free_address());
         node.set("http.proxy.listener", &proxy.to_string());
         node.set("console.listener", &console.to_string());
-        node.launch_through(&["prlimit", "--core=0", &format!("--data={}", 512 * MIB)]);
+        node.limit_memory(512 * MIB);
         registry.cluster.start_nodes();
         wait_until("the proxy to serve", WAIT_TIMEOUT, || send(proxy, "GET /topics", "").status == 200);
         Node { registry, proxy, console }

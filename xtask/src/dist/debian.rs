@@ -16,12 +16,36 @@ Wants=network-online.target
 User=raftsman
 ExecStart=/usr/bin/raftsman server /etc/raftsman/server.properties
 Restart=on-failure
+RestartSec=5
 # Leaderships are moved first, which takes up to five seconds.
 TimeoutStopSec=120
 LimitNOFILE=100000
 StateDirectory=raftsman
 ProtectSystem=full
 PrivateTmp=true
+# ProtectHome, ProtectSystem=strict and RestrictSUIDSGID would limit where log.dirs and keystores can be.
+NoNewPrivileges=true
+# For a port below 1024, also set AmbientCapabilities=CAP_NET_BIND_SERVICE.
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+PrivateDevices=true
+ProtectClock=true
+ProtectControlGroups=true
+ProtectHostname=true
+ProtectKernelLogs=true
+ProtectKernelModules=true
+ProtectKernelTunables=true
+ProtectProc=invisible
+LockPersonality=true
+MemoryDenyWriteExecute=true
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=true
+RestrictRealtime=true
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallFilter=~@privileged @resources
+# Optional: for zero-copy reads, and for the lower priority of TLS handshakes.
+SystemCallFilter=mincore setpriority
+SystemCallErrorNumber=EPERM
 
 [Install]
 WantedBy=multi-user.target

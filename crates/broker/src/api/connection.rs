@@ -1,6 +1,7 @@
 //! Dispatches the request frames of a client's connection to the handlers in the API table.
 
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{self, Poll};
 use std::time::Duration;
@@ -32,6 +33,7 @@ struct ClientConnection {
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
+    is_closed: Arc<AtomicBool>,
     quotas: ConnectionQuotas,
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
@@ -66,6 +68,7 @@ impl Dispatcher for Registry {
             software: Arc::default(),
             produced: Arc::default(),
             share: Arc::default(),
+            is_closed: Arc::default(),
             quotas: ConnectionQuotas::new(
                 self.state.quotas.clone(),
                 peer.listener == self.state.config.inter_broker_listener,
@@ -108,6 +111,7 @@ impl ClientConnection {
             software: self.software.clone(),
             produced: self.produced.clone(),
             share: self.share.clone(),
+            is_closed: self.is_closed.clone(),
             state: self.state.clone(),
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
@@ -128,6 +132,10 @@ impl ClientConnection {
 impl ConnectionDispatcher for ClientConnection {
     fn poll_close(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
         self.close.poll(cx, &self.state.failover_close, &self.produced)
+    }
+
+    fn on_client_closed(&mut self) {
+        self.is_closed.store(true, Ordering::Relaxed);
     }
 
     fn may_read_ahead(&self) -> bool {

@@ -3,8 +3,8 @@ use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
 
+use super::LAST_REQUESTS_TIMEOUT;
 use super::frame_reader::FrameError;
-use super::{LAST_REQUESTS_TIMEOUT, STALLED_WHEN_SPENT};
 use crate::CloseReason;
 use crate::limits::pending_authentications::Overdue;
 use crate::stream::Stream;
@@ -25,8 +25,8 @@ pub(crate) enum End {
          brokers; or the address exceeds connection_creation_rate"
     )]
     Full,
-    #[error("the memory budget is exhausted, and the client has read no responses for {STALLED_WHEN_SPENT:?}")]
-    Stalled,
+    #[error("the memory budget is exhausted, and the client has read no responses for {0:?}")]
+    Stalled(Duration),
     #[error("the client stalled in the middle of a request")]
     HalfSent,
     #[error("idle for {0:?}")]

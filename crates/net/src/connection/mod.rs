@@ -7,6 +7,8 @@ pub(crate) mod grpc;
 pub(crate) mod identity;
 mod output;
 mod pipeline;
+mod receive_buffer;
+mod timeouts;
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -15,6 +17,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
 use raftsman_protocol::{Reader, RequestHeader};
+use socket2::SockRef;
 use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
@@ -25,6 +28,7 @@ use crate::connection::frame_reader::{FrameError, FrameReader};
 use crate::connection::identity::Identity;
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
+use crate::connection::receive_buffer::{ReceiveBudget, ReceiveBuffer};
 use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use crate::limits::ConnectionLimits;
@@ -35,19 +39,8 @@ use crate::sasl::Step;
 use crate::stream::Stream;
 use crate::{CloseReason, NetworkConfig, ResponseBudget};
 
-/// A connection starts no further request while this many response bytes are unwritten, so that a slow client only
-/// delays itself.
-const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
 /// The time for a closing connection to complete earlier requests and write their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a client may leave its pending responses unread before it is disconnected. Applies only while the request
-/// or response memory budget is exhausted.
-const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
-/// How often a connection with buffered data checks whether the request or response memory budget is exhausted. The
-/// connection's timeouts are shorter in that case.
-const SPENT_CHECK: Duration = Duration::from_secs(1);
-/// How long a connection in a slot reserved for brokers may take to start HTTP/2 or to send its first request.
-const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// The maximum size of the first Kafka request on a connection that uses a slot reserved for brokers.
 const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
 /// The maximum number of read, dispatch and write rounds before a connection yields to the others on its thread.
@@ -63,6 +56,7 @@ pub(crate) struct Shared {
     pub(crate) config: Arc<NetworkConfig>,
     pub(crate) budget: Arc<ByteBudget>,
     pub(crate) responses: Arc<ResponseBudget>,
+    receive_buffers: Arc<ReceiveBudget>,
     pub(crate) limits: Arc<ConnectionLimits>,
     pub(crate) rate: Arc<CreationRate>,
     pub(crate) metrics: Arc<NetworkMetrics>,
@@ -74,6 +68,7 @@ impl Shared {
         Shared {
             responses: dispatcher.response_budget(),
             dispatcher,
+            receive_buffers: ReceiveBudget::new(config.receive_buffers_bytes),
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
             metrics: Arc::new(NetworkMetrics::new(budget.clone())),
@@ -98,6 +93,7 @@ pub(crate) struct Connection {
     dispatcher: Box<dyn ConnectionDispatcher>,
     shared: Shared,
     reader: FrameReader,
+    receive_buffer: ReceiveBuffer,
     pipeline: Pipeline,
     output: Output,
     identity: Identity,
@@ -143,6 +139,7 @@ impl Connection {
             socket,
             dispatcher: shared.dispatcher.connected(peer),
             reader: FrameReader::new(&shared.budget, max_frame, admission.takes_http2),
+            receive_buffer: ReceiveBuffer::new(shared.receive_buffers.clone(), now),
             pipeline: Pipeline::new(),
             output: Output::new(shared.responses.reservation()),
             identity,
@@ -164,7 +161,14 @@ impl Connection {
     /// client's identity, so that the caller can switch the connection to HTTP/2.
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
-        self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled)));
+        self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled(_))));
+        // After an orderly close, the kernel would keep the unread responses for minutes, outside the budget.
+        if self.output.holds_memory()
+            && let Err(error) = SockRef::from(self.socket.tcp()).set_linger(Some(Duration::ZERO))
+        {
+            tracing::debug!("a connection cannot be reset: {error}");
+        }
+        self.output.set_limited(&mut self.socket, false);
         self.socket.put_back(self.reader.into_rest());
         if matches!(end, End::Refresh)
             && let Err(error) = Box::pin(end::close_gracefully(&mut self.socket)).await
@@ -176,6 +180,9 @@ impl Connection {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        if self.output.holds_memory() && self.output.release_acknowledged(&mut self.socket) {
+            self.last_progress = Instant::now();
+        }
         for _ in 0..MAX_ROUNDS {
             match self.round(cx) {
                 Err(end) => return Poll::Ready(end),
@@ -197,7 +204,7 @@ impl Connection {
         // If there is still space for requests, `take_frames` has dispatched all buffered frames. Only then may the
         // socket be read below, because a read that finds EOF would discard any frames that are still buffered.
         let took_all_frames = self.has_space();
-        progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
+        progress |= self.pipeline.poll(cx, self.output.space());
         while let Some(reply) = self.pipeline.pop_complete() {
             progress = true;
             match reply {
@@ -212,7 +219,7 @@ impl Connection {
         progress |= self.write(cx);
         progress |= self.read(cx, took_all_frames);
         if self.pipeline.is_empty()
-            && self.output.is_empty()
+            && !self.output.holds_memory()
             && let Some(ending) = self.ending.take()
         {
             return Err(ending.end);
@@ -244,7 +251,7 @@ impl Connection {
             && self.pipeline.muted_until().is_none()
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
-            && self.output.len() < MAX_UNWRITTEN_BYTES
+            && self.output.space() > 0
             // Serve an unauthenticated client one request at a time, which limits the memory that it can use.
             && (self.identity.is_known() || (self.pipeline.is_empty() && self.output.is_empty()))
     }
@@ -271,6 +278,7 @@ impl Connection {
                 }
             };
             taken = true;
+            self.output.on_request(&mut self.socket);
             let took = contain("reading a request", || self.take_frame(frame, charge));
             if let Err(close) = took.unwrap_or_else(|panicked| Err(panicked.into())) {
                 self.end(close.into());
@@ -344,6 +352,10 @@ impl Connection {
     fn read(&mut self, cx: &mut Context<'_>, took_all_frames: bool) -> bool {
         if !took_all_frames || !self.has_space() || !self.reserve(cx) {
             self.paused.get_or_insert_with(Instant::now);
+            self.check_receive_buffer();
+            if self.is_disconnected() || self.socket.has_peer_closed() {
+                self.dispatcher.on_client_closed();
+            }
             return false;
         }
         if let Some(since) = self.paused.take() {
@@ -354,8 +366,14 @@ impl Connection {
         let (buffer, spare) = self.reader.spare();
         let mut limited = buffer.limit(spare);
         match pin!(self.socket.read_buf(&mut limited)).poll(cx) {
-            Poll::Pending => false,
+            Poll::Pending => {
+                self.receive_buffer.set_unread(0);
+                false
+            }
             Poll::Ready(Ok(n)) if n > 0 => {
+                if self.receive_buffer.on_read(n) {
+                    self.check_receive_buffer();
+                }
                 self.reader.on_received();
                 true
             }
@@ -391,83 +409,14 @@ impl Connection {
         }
     }
 
-    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        loop {
-            if self.pipeline.unmute() {
-                self.last_progress = Instant::now();
-                cx.waker().wake_by_ref();
-                return Poll::Pending;
-            }
-            if self.timer.is_elapsed() && !self.output.is_empty() && self.output.has_drained(&mut self.socket) {
-                self.last_progress = Instant::now();
-            }
-            let (deadline, end) = self.deadline();
-            let now = Instant::now();
-            if now >= deadline {
-                return Poll::Ready(end);
-            }
-            let may_be_pressed = self.reader.holds_budget() || !self.output.is_empty();
-            let wake = if may_be_pressed {
-                deadline.min(now + SPENT_CHECK)
-            } else if self.reader.is_silent() {
-                deadline.min(now + self.shared.config.first_request_timeout)
-            } else {
-                deadline
-            };
-            let wake = self.pipeline.muted_until().map_or(wake, |unmuted| wake.min(unmuted));
-            // Reset a running timer only if `wake` is earlier. A timer that fires too early is simply set again.
-            if wake < self.timer.deadline() || self.timer.is_elapsed() {
-                self.timer.as_mut().reset(wake);
-            }
-            if self.timer.as_mut().poll(cx).is_pending() {
-                return Poll::Pending;
-            }
+    fn check_receive_buffer(&mut self) {
+        // The connection may still be handed to gRPC, which would never restore the buffer.
+        if !self.identity.is_known() || (self.reader.is_first() && !self.reader.holds_budget()) {
+            return;
         }
-    }
-
-    /// Returns the connection's earliest timeout, and the reason to report if it expires.
-    fn deadline(&self) -> (Instant, End) {
-        let config = &self.shared.config;
-        if let Some(ending) = &self.ending {
-            let since = self.pipeline.muted_until().map_or(ending.since, |unmuted| unmuted.max(ending.since));
-            return (since + LAST_REQUESTS_TIMEOUT, End::Client);
+        if let Err(error) = self.receive_buffer.check(self.socket.tcp(), Instant::now(), self.shared.budget.is_spent())
+        {
+            tracing::debug!("a receive buffer cannot be resized: {error}");
         }
-        // A client that waits for a response, or is throttled, is not idle.
-        let waits = !self.pipeline.is_empty() || self.pipeline.muted_until().is_some();
-        let idle_since = if waits && self.output.is_empty() { Instant::now() } else { self.last_progress };
-        let mut earliest = (idle_since + config.connections_max_idle, End::Idle(config.connections_max_idle));
-        let mut at_latest = |deadline: Instant, end: End| {
-            if deadline < earliest.0 {
-                earliest = (deadline, end);
-            }
-        };
-        let spent = self.shared.budget.is_spent();
-        if !self.output.is_empty() && (spent || self.shared.responses.is_exhausted()) {
-            at_latest(self.last_progress + STALLED_WHEN_SPENT, End::Stalled);
-        }
-        // The remaining timeouts limit how long the client takes to send. They do not apply while the server has paused
-        // reading.
-        if self.paused.is_some() {
-            return earliest;
-        }
-        if self.reader.is_first() {
-            let allowed = config.first_request_timeout;
-            match self.reader.first_began() {
-                _ if self.admission.brokers_only => {
-                    at_latest(self.opened + BROKERS_FIRST_BYTES, End::FirstRequest(BROKERS_FIRST_BYTES));
-                }
-                Some(began) => {
-                    at_latest(began + allowed + self.reader.first_request_extension(), End::FirstRequest(allowed))
-                }
-                // The client has sent nothing yet. Close the connection only if over half of `max.connections` are in
-                // use, because clients often connect to every broker long before they send a request.
-                None if self.shared.limits.is_crowded() => at_latest(self.opened + allowed, End::Silent(allowed)),
-                None => {}
-            }
-        }
-        if let Some(half_sent) = self.reader.deadline(config.frame_timeout, spent) {
-            at_latest(half_sent, End::HalfSent);
-        }
-        earliest
     }
 }

@@ -2,16 +2,22 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use bytes::Buf;
 use raftsman_protocol::{Frame, FramePart};
 use tokio::io::AsyncWrite;
 
-use crate::Reservation;
 use crate::stream::Stream;
+use crate::{Reservation, platform};
 
 /// The maximum number of chunks in one vectored write.
 const MAX_SLICES: usize = 64;
+/// A connection starts no further request while this many response bytes are unwritten, so that a slow client only
+/// delays itself.
+const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
+/// A send buffer with at most this many bytes is not charged, so that small responses need no extra system call.
+const FREE_BYTES: usize = 16 << 10;
 
 /// The responses being sent, in order. Their chunks are written with vectored I/O, without copying.
 pub(crate) struct Output {
@@ -23,9 +29,13 @@ pub(crate) struct Output {
     /// a chunk's memory is freed only once the whole chunk is written.
     written_of_first: usize,
     memory: Reservation,
-    /// The bytes in the socket's send buffer that the peer had not acknowledged at the last [`Output::has_drained`]
-    /// call. `None` after a write. A decrease shows that a slow client is still reading.
-    unacknowledged: Option<i32>,
+    /// The bytes in the socket's send buffer: the last measurement, plus what was written since.
+    unacknowledged: usize,
+    /// Whether the send buffer is limited, because response memory is scarce.
+    is_limited: bool,
+    /// The zero-copy chunks that are written, but whose pages a socket may still pin. For a client on the same machine,
+    /// that includes the client's socket.
+    written_pinned: Vec<FramePart>,
 }
 
 impl Output {
@@ -36,13 +46,16 @@ impl Output {
             needs_flush: false,
             written_of_first: 0,
             memory,
-            unacknowledged: None,
+            unacknowledged: 0,
+            is_limited: false,
+            written_pinned: Vec::new(),
         }
     }
 
-    /// Number of unwritten bytes.
-    pub(crate) fn len(&self) -> usize {
-        self.length
+    /// How many more response bytes the connection may queue before it stops starting requests. If memory is scarce, it
+    /// queues one response at a time.
+    pub(crate) fn space(&self) -> usize {
+        if self.is_limited { usize::from(self.length == 0) } else { MAX_UNWRITTEN_BYTES.saturating_sub(self.length) }
     }
 
     /// Whether everything has reached the socket.
@@ -50,18 +63,54 @@ impl Output {
         self.length == 0 && !self.needs_flush
     }
 
-    /// Whether the socket's send buffer has shrunk since the last call, which means that the client is reading. Waiting
-    /// for a successful write would not show a slow client's progress in time, because a full socket becomes writable
-    /// only after a third of its buffer has drained.
-    pub(crate) fn has_drained(&mut self, socket: &mut Stream) -> bool {
-        let before = std::mem::replace(&mut self.unacknowledged, socket.unacknowledged_bytes());
+    /// Whether responses use memory, in the process or in the socket.
+    pub(crate) fn holds_memory(&self) -> bool {
+        !self.is_empty() || self.unacknowledged > FREE_BYTES
+    }
+
+    pub(crate) fn stall_timeout(&self) -> Option<Duration> {
+        self.holds_memory().then(|| self.memory.stall_timeout())?
+    }
+
+    /// Releases the memory of the bytes that have left the send buffer. Returns whether there were any, which means
+    /// that the client is reading. A successful write would not show a slow client's progress in time, because a full
+    /// socket becomes writable only after a third of its buffer has drained.
+    pub(crate) fn release_acknowledged(&mut self, socket: &mut Stream) -> bool {
+        let before = self.unacknowledged;
+        self.unacknowledged = platform::unacknowledged_bytes(socket.tcp()).unwrap_or(0);
+        // A reset empties the buffer, but does not change the count.
+        if self.unacknowledged == before && before > 0 && socket.tcp().peer_addr().is_err() {
+            self.unacknowledged = 0;
+        }
+        self.recharge();
         self.unacknowledged < before
+    }
+
+    /// Releases the written zero-copy chunks, because a consumer's next request shows that it has read them.
+    pub(crate) fn on_request(&mut self, socket: &mut Stream) {
+        if !self.written_pinned.is_empty() {
+            self.release_acknowledged(socket);
+            if self.unacknowledged == 0 {
+                self.written_pinned.clear();
+            }
+        }
+    }
+
+    pub(crate) fn set_limited(&mut self, socket: &mut Stream, is_limited: bool) {
+        if std::mem::replace(&mut self.is_limited, is_limited) != is_limited {
+            socket.limit_unsent_bytes(is_limited);
+        }
+    }
+
+    fn recharge(&mut self) {
+        let in_socket = if self.unacknowledged > FREE_BYTES { self.unacknowledged } else { 0 };
+        self.memory.resize(self.length + self.written_of_first + in_socket);
     }
 
     pub(crate) fn push(&mut self, frame: Frame) {
         self.length += frame.len();
         self.chunks.extend(frame.into_parts().into_iter().filter(|part| part.length() > 0));
-        self.memory.resize(self.length + self.written_of_first);
+        self.recharge();
     }
 
     /// Drops everything that is not written yet.
@@ -70,11 +119,12 @@ impl Output {
         self.length = 0;
         self.needs_flush = false;
         self.written_of_first = 0;
-        self.memory.resize(0);
+        self.recharge();
     }
 
     /// Writes as much as the socket accepts, and flushes after the last byte. Returns `Pending` if nothing progressed.
     pub(crate) fn poll_write(&mut self, socket: &mut Stream, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.set_limited(socket, self.memory.budget.is_scarce());
         let had_bytes = self.length > 0;
         if had_bytes {
             ready!(self.poll_write_chunks(socket, cx))?;
@@ -109,7 +159,7 @@ impl Output {
     }
 
     fn advance(&mut self, mut written: usize) {
-        self.unacknowledged = None;
+        self.unacknowledged += written;
         self.length -= written;
         while let Some(front) = self.chunks.front_mut() {
             if written < front.length() {
@@ -121,9 +171,9 @@ impl Output {
                 break;
             }
             written -= front.length();
-            self.chunks.pop_front();
+            self.written_pinned.extend(self.chunks.pop_front().filter(|chunk| matches!(chunk, FramePart::Pinned(_))));
             self.written_of_first = 0;
         }
-        self.memory.resize(self.length + self.written_of_first);
+        self.recharge();
     }
 }

@@ -97,6 +97,8 @@ async fn serve_connection(
     limits: HttpLimits,
     tls: Option<Arc<ServerTls>>,
 ) -> io::Result<()> {
+    // A response leaves its memory budget when it enters the socket.
+    stream.limit_unsent_bytes(true);
     let mut user = None;
     if let Some(tls) = tls.clone() {
         timeout(limits.request_timeout, tls.wait_until_current()).await?;

@@ -6,7 +6,7 @@ mod socket;
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
@@ -21,6 +21,8 @@ pub(crate) use self::encrypted::{TLS_ALERT, TLS_HANDSHAKE};
 pub(crate) use self::open_sockets::OpenSockets;
 use self::socket::Socket;
 use crate::provisional::ProvisionalAuth;
+
+const LIMITED_UNSENT_BYTES: u32 = 64 << 10;
 
 /// An incoming or outgoing connection, with or without TLS. All socket reads and writes go through this type. With TLS,
 /// written bytes may stay in a buffer until the stream is flushed.
@@ -100,8 +102,23 @@ impl Stream {
         Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
     }
 
-    pub(crate) fn unacknowledged_bytes(&mut self) -> Option<i32> {
-        crate::platform::unacknowledged_bytes(&self.socket().tcp)
+    /// The underlying socket, for its options and state.
+    pub(crate) fn tcp(&mut self) -> &TcpStream {
+        &self.socket().tcp
+    }
+
+    /// Whether the peer has closed its side of the connection. There may still be unread bytes.
+    pub(crate) fn has_peer_closed(&mut self) -> bool {
+        let ready = pin!(self.tcp().ready(Interest::READABLE)).poll(&mut Context::from_waker(Waker::noop()));
+        matches!(ready, Poll::Ready(Ok(ready)) if ready.is_read_closed())
+    }
+
+    /// Sets whether the send buffer accepts only [`LIMITED_UNSENT_BYTES`] beyond what is in flight.
+    pub(crate) fn limit_unsent_bytes(&mut self, is_limited: bool) {
+        let bytes = if is_limited { LIMITED_UNSENT_BYTES } else { 0 };
+        if let Err(error) = crate::platform::limit_unsent_bytes(self.tcp(), bytes) {
+            tracing::debug!("a send buffer cannot be limited: {error}");
+        }
     }
 
     /// Calls `write` with the socket's file descriptor once the socket is writable, for zero-copy sends. Fails on a

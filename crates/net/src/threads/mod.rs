@@ -88,6 +88,11 @@ impl NetworkThreads {
         &self.shared.budget
     }
 
+    #[cfg(test)]
+    pub(crate) fn responses(&self) -> &crate::ResponseBudget {
+        &self.shared.responses
+    }
+
     pub fn metrics(&self) -> &Arc<NetworkMetrics> {
         &self.shared.metrics
     }

@@ -87,6 +87,7 @@ impl ConnectionDispatcher for ClientConnection {
             software: Arc::default(),
             produced: Arc::default(),
             share: Arc::default(),
+            is_closed: Arc::default(),
             quotas: CallerQuotas::default(),
             state: self.node.clone(),
         });

@@ -72,6 +72,7 @@ pub async fn handle(
         software: ctx.software.clone(),
         produced: ctx.produced.clone(),
         share: ctx.share.clone(),
+        is_closed: ctx.is_closed.clone(),
         quotas: CallerQuotas::default(),
         state: ctx.state.clone(),
     };

@@ -37,35 +37,46 @@ const MAX_PIPE_BYTES: u64 = 1 << 20;
 /// Each pipe counts as at least this many bytes against `Tracker::budget`, so that the budget also limits the number of
 /// file descriptors.
 const MIN_PIPE_BYTES: usize = 128 << 10;
+/// The kernel caches files in aligned groups of pages, called folios, of up to this size. Pinning one page keeps its
+/// whole folio in memory.
+const MAX_FOLIO_BYTES: u64 = 2 << 20;
 const MAX_AGE_SECONDS: u32 = 300;
 const EXPIRY_INTERVAL_SECONDS: u32 = 10;
 
 /// The state for zero-copy reads that all log directories of a broker share. Zero-copy reads are disabled by default.
 #[derive(Debug, Default)]
 pub struct ZeroCopy {
-    max_pipes: OnceLock<usize>,
+    limits: OnceLock<Limits>,
     /// Created by the first large write or read. `None` if the system lacks support.
     tracker: OnceLock<Option<Arc<Tracker>>>,
 }
 
+#[derive(Debug)]
+struct Limits {
+    pipes: usize,
+    memory_bytes: usize,
+}
+
 impl ZeroCopy {
     /// Enables zero-copy reads of the files that are opened from now on. `max_pipes` limits the number of pipes in use,
-    /// each of which takes a file descriptor.
-    pub fn enable(&self, max_pipes: usize) {
-        self.max_pipes.get_or_init(|| max_pipes);
+    /// each of which takes a file descriptor. `max_memory_bytes` limits the page cache that the kernel cannot reclaim.
+    pub fn enable(&self, max_pipes: usize, max_memory_bytes: usize) {
+        self.limits.get_or_init(|| Limits { pipes: max_pipes, memory_bytes: max_memory_bytes });
     }
 
     pub(super) fn is_enabled(&self) -> bool {
-        self.max_pipes.get().is_some()
+        self.limits.get().is_some()
     }
 
     fn tracker(&self, platform: &dyn Platform) -> Option<&Arc<Tracker>> {
-        let max_bytes = self.max_pipes.get()?.saturating_mul(MIN_PIPE_BYTES);
+        let limits = self.limits.get()?;
+        let max_bytes = limits.pipes.saturating_mul(MIN_PIPE_BYTES);
         let create = || {
             let cache = platform.page_cache();
             let cache = cache.inspect_err(|error| tracing::info!("zero-copy reads are unavailable: {error}")).ok()?;
             let budget = Arc::new(CacheBudget::new(max_bytes.min(cache.pipe_allowance_bytes())));
-            Some(Arc::new(Tracker { cache, budget, started: Instant::now(), watched: Mutex::default() }))
+            let memory = Arc::new(CacheBudget::new(limits.memory_bytes));
+            Some(Arc::new(Tracker { cache, budget, memory, started: Instant::now(), watched: Mutex::default() }))
         };
         self.tracker.get_or_init(create).as_ref()
     }
@@ -81,7 +92,10 @@ pub(crate) struct PinnedBatches {
 #[derive(Debug)]
 struct Tracker {
     cache: Box<dyn PageCache>,
+    /// The capacity of the open pipes.
     budget: Arc<CacheBudget>,
+    /// The folios that pipes and sockets may be pinning.
+    memory: Arc<CacheBudget>,
     started: Instant,
     /// Lock order: take this lock before that of a `FileState`.
     watched: Mutex<WatchedFiles>,
@@ -150,9 +164,12 @@ impl Tracker {
         }
     }
 
-    /// Splices a byte range of the file into pipes. Returns `None` if the pipes would exceed `budget`, or if a page is
+    /// Splices a byte range of the file into pipes. Returns `None` if that would exceed a budget, or if a page is
     /// not in the page cache.
     fn pin(&self, file: &fs::File, range: Range<u64>) -> io::Result<Option<Vec<PinnedBytes>>> {
+        let folios = range.end.div_ceil(MAX_FOLIO_BYTES) - range.start / MAX_FOLIO_BYTES;
+        let Some(memory) = Charge::take(&self.memory, (folios * MAX_FOLIO_BYTES) as usize) else { return Ok(None) };
+        let memory = Arc::new(memory);
         let mut charged = Vec::new();
         let mut start = range.start;
         while start < range.end {
@@ -161,10 +178,8 @@ impl Tracker {
             let page_start = start - start % self.cache.page_bytes();
             let end = range.end.min(page_start + MAX_PIPE_BYTES);
             let bytes = ((end - page_start) as usize).next_power_of_two().max(MIN_PIPE_BYTES);
-            if !self.budget.try_charge(bytes) {
-                return Ok(None);
-            }
-            charged.push((start..end, Charge { budget: Arc::clone(&self.budget), bytes }));
+            let Some(charge) = Charge::take(&self.budget, bytes) else { return Ok(None) };
+            charged.push((start..end, charge));
             start = end;
         }
         if !self.cache.is_resident(file, range)? {
@@ -174,7 +189,8 @@ impl Tracker {
         for (part, charge) in charged {
             let length = (part.end - part.start) as usize;
             let pipe = self.cache.pin(file, part, charge.bytes)?;
-            parts.push(PinnedBytes { pages: Arc::new(ChargedPipe { pipe, _charge: charge }), length });
+            let pipe = Mutex::new(Some(ChargedPipe { pipe, unsent: length, _charge: charge }));
+            parts.push(PinnedBytes { pages: Arc::new(ChargedPages { pipe, _memory: Arc::clone(&memory) }), length });
         }
         Ok(Some(parts))
     }
@@ -196,6 +212,12 @@ struct Charge {
     bytes: usize,
 }
 
+impl Charge {
+    fn take(budget: &Arc<CacheBudget>, bytes: usize) -> Option<Charge> {
+        budget.try_charge(bytes).then(|| Charge { budget: Arc::clone(budget), bytes })
+    }
+}
+
 impl Drop for Charge {
     fn drop(&mut self) {
         self.budget.release(self.bytes);
@@ -205,12 +227,27 @@ impl Drop for Charge {
 #[derive(Debug)]
 struct ChargedPipe {
     pipe: Box<dyn PinnedPages>,
+    unsent: usize,
     _charge: Charge,
 }
 
-impl PinnedPages for ChargedPipe {
+/// The pipe closes after its last byte. The memory stays charged until the drop, because a socket pins the pages too.
+#[derive(Debug)]
+struct ChargedPages {
+    pipe: Mutex<Option<ChargedPipe>>,
+    _memory: Arc<Charge>,
+}
+
+impl PinnedPages for ChargedPages {
     fn send(&self, socket: BorrowedFd<'_>, length: usize) -> io::Result<usize> {
-        self.pipe.send(socket, length)
+        let mut slot = lock(&self.pipe);
+        let Some(open) = &mut *slot else { return Ok(0) };
+        let sent = open.pipe.send(socket, length)?;
+        open.unsent -= sent;
+        if open.unsent == 0 {
+            *slot = None;
+        }
+        Ok(sent)
     }
 }
 

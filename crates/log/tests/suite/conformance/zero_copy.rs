@@ -35,9 +35,13 @@ fn batch(bytes: usize, seed: i64) -> Bytes {
 
 impl Rig {
     fn on(fs: RealFs, max_pipes: usize) -> Rig {
+        Rig::limited(fs, max_pipes, usize::MAX)
+    }
+
+    fn limited(fs: RealFs, max_pipes: usize, max_memory_bytes: usize) -> Rig {
         let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("created");
         let zero_copy = Arc::<ZeroCopy>::default();
-        zero_copy.enable(max_pipes);
+        zero_copy.enable(max_pipes, max_memory_bytes);
         let files = Arc::new(OpenFiles::new(2));
         let fs = Arc::new(IsolatedFs::new(Arc::new(fs.with_zero_copy(zero_copy))));
         let fs = Arc::new(BoundedFs::new(fs, Arc::clone(&files)));
@@ -160,6 +164,22 @@ fn truncation_and_new_appends_do_not_change_a_response() {
 /// Deferred batches are appended in memory and written at the next flush. A truncation that removes such batches must
 /// not write them to the file first, because that write would fail on a full disk.
 #[test]
+fn sent_pages_release_their_pipe_but_count_as_whole_folios_until_they_are_dropped() {
+    let mut rig = Rig::limited(RealFs::new(), 1, 4 << 20);
+    rig.append(&[100_000]);
+    let send = || {
+        let data = rig.pin();
+        let pages = data.pinned.clone();
+        assert_eq!(receive(data, || {}), rig.copy());
+        pages
+    };
+    let (first, _second) = (send(), send());
+    assert!((0..3).all(|_| rig.read().pinned.is_empty()));
+    drop(first);
+    send();
+}
+
+#[test]
 fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
     let written_bytes = || {
         let counters = std::fs::read_to_string("/proc/thread-self/io").expect("read");
@@ -167,7 +187,7 @@ fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_remo
     };
     let mut rig = Rig::with(&[]);
     let zero_copy = Arc::<ZeroCopy>::default();
-    zero_copy.enable(64);
+    zero_copy.enable(64, usize::MAX);
     // Do not use `IsolatedFs`, so that the log writes on this thread and `written_bytes` counts the writes.
     let fs = Arc::new(BoundedFs::new(Arc::new(RealFs::new().with_zero_copy(zero_copy)), Arc::clone(&rig.files)));
     let config = LogConfig { tail_cache_bytes: 0, ..LogConfig::default() };

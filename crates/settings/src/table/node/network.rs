@@ -51,7 +51,7 @@ settings! {
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live;
-        "Total memory for in-flight requests. -1 uses a quarter of the machine's memory, up to 512 MiB."
+        "Total memory for in-flight requests. -1 uses 3/16 of the machine's memory, up to 512 MiB."
     QUEUED_MAX_RESPONSE_BYTES: i64 = "queued.max.response.bytes", LONG, "-1", AtStart, Live WhereSet;
         "Total memory for responses that clients have not read yet. Fetch responses shrink as it fills. -1 uses an \
          eighth of the machine's memory, up to 512 MiB."

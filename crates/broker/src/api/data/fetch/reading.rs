@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_log::Transfer;
@@ -27,7 +28,7 @@ const FOLLOWERS_FROM: i16 = 11;
 /// After reading this many bytes, a fetch yields to the other connections of its network thread.
 const YIELD_AFTER_BYTES: usize = 512 << 10;
 /// A fetch that waits for `fetch.min.bytes` holds memory for the records that it has already read. At this interval, it
-/// checks whether the memory budget for responses is exhausted, and if so responds early to free that memory.
+/// checks whether the response budget is exhausted or the client has left, and if so responds early to free that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
 /// The parameters that apply to all partitions of a request.
@@ -134,7 +135,8 @@ pub(super) async fn read(
             continue;
         }
         let is_enough = pass.is_urgent || pass.bytes >= params.bytes_min || session.partitions.len() == 0;
-        let holds_up_others = pass.bytes > 0 && ctx.state.responses.is_exhausted();
+        let holds_up_others =
+            pass.bytes > 0 && (ctx.state.responses.is_exhausted() || ctx.is_closed.load(Ordering::Relaxed));
         // As in Kafka, a completed read from object storage does not wait for `fetch.min.bytes`.
         let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
         let now = Instant::now();
@@ -273,7 +275,9 @@ impl Reader<'_> {
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
         // Only the first read of a partition may use zero-copy. The response sends zero-copy (`pinned`) batches before
         // all copied batches, so zero-copy batches from a later read would be sent out of order.
-        let transfer = if params.allows_zero_copy && earlier.is_none() { Transfer::ZeroCopy } else { Transfer::Copy };
+        // Scarce memory rules it out too, because disconnecting a client on the same machine would not unpin its pages.
+        let may_pin = params.allows_zero_copy && earlier.is_none() && !ctx.state.responses.is_scarce();
+        let transfer = if may_pin { Transfer::ZeroCopy } else { Transfer::Copy };
         let read = FetchRead {
             fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),
             current_leader_epoch: epoch(partition.current_leader_epoch),
