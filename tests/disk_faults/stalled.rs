@@ -63,16 +63,16 @@ fn a_stalled_metadata_log_of_the_active_controller_does_not_block_the_quorum() {
 
 #[test]
 fn a_hung_flush_on_one_of_two_disks_fails_only_its_directory() {
-    hang_one_of_two_disks(DiskCall::Flush, "flushed");
+    hang_one_of_two_disks(DiskCall::Flush, "flushed", true);
 }
 
 /// With `written`, the threads that all directories share write to the segments themselves.
 #[test]
-fn a_hung_write_on_one_of_two_disks_fails_only_its_directory() {
-    hang_one_of_two_disks(DiskCall::Write, "written");
+fn a_hung_write_on_one_of_two_disks_takes_its_directory_offline_until_it_returns() {
+    hang_one_of_two_disks(DiskCall::Write, "written", false);
 }
 
-fn hang_one_of_two_disks(call: DiskCall, durability: &str) {
+fn hang_one_of_two_disks(call: DiskCall, durability: &str, restarts: bool) {
     let mut loaded = LoadedCluster::start(|cluster| {
         cluster.nodes.iter_mut().for_each(|node| node.set("log.durability", durability));
         let node = cluster.node(1);
@@ -90,9 +90,14 @@ fn hang_one_of_two_disks(call: DiskCall, durability: &str) {
     loaded.create_topic("made-meanwhile");
     loaded.tools.wait_until_in_sync("made-meanwhile", 3);
 
-    assert!(loaded.cluster.node(1).stop(WAIT_TIMEOUT).is_some(), "a shutdown does not wait for the hung disk");
-    loaded.disk(1).repair();
-    loaded.cluster.node(1).start();
+    if restarts {
+        assert!(loaded.cluster.node(1).stop(WAIT_TIMEOUT).is_some(), "a shutdown does not wait for the hung disk");
+        loaded.disk(1).repair();
+        loaded.cluster.node(1).start();
+    } else {
+        loaded.disk(1).repair();
+        loaded.cluster.node(1).wait_for_line(&["the log directory is online again"]);
+    }
     println!("a hung disk: a partition waited for {:?} at the most", loaded.finish());
 }
 

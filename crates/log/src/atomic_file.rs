@@ -64,6 +64,17 @@ pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<
     Ok(Some(bytes))
 }
 
+/// Like [`read_small`], for a file that is rebuilt if it is corrupt. An unreadable file gets invalid content.
+pub(crate) fn read_rebuildable(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
+    match read_small(fs, path) {
+        Err(error) if error.is_unreadable() => {
+            tracing::warn!("{error}; the file is treated as corrupt");
+            Ok(Some(vec![0xff]))
+        }
+        read => read,
+    }
+}
+
 /// Renames an empty file whose name is its only content. Creates `to` if there is no such file. Nothing is synced.
 pub(crate) fn move_marker(fs: &dyn FileSystem, from: Option<&Path>, to: &Path) -> Result<(), StorageError> {
     match from.map_or(Err(ErrorKind::NotFound.into()), |from| fs.rename(from, to)) {

@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use raftsman_types::LeaderEpoch;
 
-use crate::atomic_file::{parent, read_small, write_renamed};
+use crate::atomic_file::{parent, read_rebuildable, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{IoContext, LogError, StorageError};
@@ -34,7 +34,7 @@ impl EpochFile {
     /// Reads the file. Returns `None` if it is missing, invalid or empty (Kafka creates it empty). The caller then
     /// rebuilds the epochs from the batches.
     pub(crate) fn read(&self, fs: &dyn FileSystem) -> Result<Option<EpochCache>, StorageError> {
-        let Some(bytes) = read_small(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
+        let Some(bytes) = read_rebuildable(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
         // Require the final newline. The file is not always synced, so a power failure may cut digits off the last
         // number, and the shortened number would still parse.
@@ -104,7 +104,10 @@ impl EpochFile {
             opened => opened.context("open", &self.path)?,
         };
         let mut stored = vec![0; text.len() + 1];
-        let length = read_full_at(&*file, &mut stored, 0).context("read", &self.path)?;
+        let length = match read_full_at(&*file, &mut stored, 0).context("read", &self.path) {
+            Err(error) if error.is_unreadable() => return Ok(false),
+            read => read?,
+        };
         let header = text.split_inclusive('\n').take(2).map(str::len).sum::<usize>();
         // Check that `text` begins with the stored entries. Skip the header, because its entry count differs, but
         // include its final newline.

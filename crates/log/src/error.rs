@@ -41,7 +41,17 @@ impl StorageError {
         is_out_of_files(&self.source)
     }
 
-    /// Returns whether a file's content is invalid. Other files on the disk are not affected.
+    /// Returns whether the disk cannot read a part of the file, as with a bad sector. The error may pass.
+    pub fn is_unreadable(&self) -> bool {
+        is_unreadable(&self.source)
+    }
+
+    /// Returns the base offset of the segment whose batches the disk cannot read, if that is the cause.
+    pub fn unreadable_segment(&self) -> Option<Offset> {
+        segment_base_offset(&self.path).filter(|_| self.is_unreadable())
+    }
+
+    /// Returns whether a file's content is invalid or unreadable. Other files on the disk are not affected.
     pub fn is_corruption(&self) -> bool {
         self.source.kind() == io::ErrorKind::InvalidData
     }
@@ -61,6 +71,7 @@ impl StorageError {
         let remedy = match () {
             () if self.is_out_of_space() => "free disk space and restart the broker",
             () if self.is_out_of_files() => "raise the limit of open files and restart the broker",
+            () if self.is_unreadable() => "restart the broker",
             () => return self,
         };
         let source = io::Error::other(format!("{}; part of a change was made: {remedy}", self.source));
@@ -86,6 +97,25 @@ fn setup_advice(error: &io::Error) -> &'static str {
 /// Quotes a word of a shell command in an error message.
 pub(crate) fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// The cause of a read that failed with a media error.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+struct Unreadable(io::Error);
+
+/// Returns whether a read's error is one that disks and file systems report for a bad sector or a wrong checksum.
+pub(crate) fn is_media_error(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG | Errno::NODATA | Errno::ILSEQ))
+}
+
+/// Classifies a read's media error as corruption. The same error from a write means that the disk has failed.
+pub(crate) fn unreadable(error: io::Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, Unreadable(error))
+}
+
+pub(crate) fn is_unreadable(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|cause| cause.is::<Unreadable>())
 }
 
 pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
@@ -291,14 +321,15 @@ pub enum ReadError {
 }
 
 impl ReadError {
-    /// Returns the base offset of the segment whose file is corrupt or missing, if that is the cause.
+    /// Returns the base offset of the segment whose file is corrupt, unreadable or missing, if that is the cause.
     pub fn corrupt_segment(&self) -> Option<Offset> {
         match self {
             ReadError::Corrupt { path, .. } => segment_base_offset(path),
             ReadError::Storage(error) if error.source.kind() == io::ErrorKind::NotFound => {
                 segment_base_offset(&error.path)
             }
-            _ => None,
+            ReadError::Storage(error) => error.unreadable_segment(),
+            ReadError::OutOfRange { .. } => None,
         }
     }
 

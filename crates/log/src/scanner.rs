@@ -6,7 +6,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchError, Batch
 use raftsman_types::{LeaderEpoch, Offset};
 
 use crate::epoch_cache::EpochCache;
-use crate::error::{IoContext, StorageError};
+use crate::error::{IoContext, StorageError, is_unreadable};
 use crate::fs::{File, read_full_at};
 
 /// Iterates over the batches of a segment file, which it reads in blocks. A batch body that extends beyond the current
@@ -119,8 +119,14 @@ impl<'a> BatchScanner<'a> {
             // the bytes that it adds.
             let mut block = std::mem::take(&mut self.block).try_into_mut().unwrap_or_default();
             block.resize(wanted as usize, 0);
-            let read = read_full_at(self.file, &mut block, self.position).context("read", self.path)?;
-            block.truncate(read);
+            let read = match read_full_at(self.file, &mut block, self.position) {
+                // The bad block may lie in the bytes that are only read ahead.
+                Err(error) if is_unreadable(&error) && length < block.len() => {
+                    read_full_at(self.file, &mut block[..length], self.position)
+                }
+                read => read,
+            };
+            block.truncate(read.context("read", self.path)?);
             self.block = block.freeze();
             self.block_start = self.position;
         }

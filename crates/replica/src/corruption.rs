@@ -231,6 +231,12 @@ impl Finding {
     }
 }
 
+/// Whether one more corrupt or unreadable segment takes its log directory offline. That is the case once the `repairs`
+/// of the last day have reached the `limit`, unless the segment belongs to the partition's only in-sync replica.
+pub(crate) fn fails_widely(repairs: usize, limit: Option<i32>, is_another_in_sync: bool) -> bool {
+    is_another_in_sync && limit.is_some_and(|limit| repairs >= limit.unsigned_abs() as usize)
+}
+
 /// Formats ranges of offsets with inclusive ends, such as `5-7, 20-20`.
 pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
     let mut listed: Vec<_> =

@@ -48,7 +48,7 @@ impl Registration {
         let all = |replicas: &BTreeSet<TopicIdPartition>| replicas.iter().map(|at| (*at).into()).collect();
         let last_epoch = broker_status.epoch();
         let again = last_epoch != BrokerEpoch::NONE;
-        let offline = broker_status.offline_directories();
+        let offline = &broker_status.offline_directories() - &*broker_status.resumed_directories.lock();
         let is_offline = |directory: &&DirectoryId| offline.contains(directory);
         let failed = self.offline_directories + self.directories.iter().filter(is_offline).count();
         let online = self.directories.iter().filter(|directory| !is_offline(directory));

@@ -8,6 +8,7 @@ use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
 use raftsman_rpc::{generations_to_pb, id_bytes};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode};
 use tokio::sync::{mpsc, watch};
+use tokio::task::JoinError;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
@@ -44,6 +45,14 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn has_missing(&self) -> bool;
     /// The replicas that the metadata expects on this broker, but that are missing.
     fn missing(&self) -> MissingReplicas;
+    /// Whether a log directory is ready to resume after its disk has paused.
+    fn can_resume_directories(&self) -> bool {
+        false
+    }
+    /// Puts those directories online. Returns whether the broker has to register again. Blocks.
+    fn resume_directories(&self) -> bool {
+        false
+    }
     /// The generation of each online log directory: a counter that lets the controller detect a directory restored from
     /// an older copy.
     fn generations(&self) -> Generations;
@@ -97,6 +106,7 @@ enum StreamEnd {
     RegisterAgain,
     /// Replicas that the metadata expects on this broker are missing.
     ReplicasMissing,
+    DirectoriesReopened,
     Broken(AttemptError),
 }
 
@@ -126,6 +136,7 @@ impl Session {
                         ErrorCode::None => {
                             let epoch = BrokerEpoch(reply.broker_epoch);
                             self.broker_status.on_registered(&reply.cluster_id, epoch);
+                            self.broker_status.resumed_directories.lock().clear();
                             self.notify_registered(epoch).await;
                             tracing::debug!(broker = %self.broker_status.node_id, %epoch, "registered");
                             return Ok(());
@@ -157,8 +168,22 @@ impl Session {
     /// Passes the new epoch to the observer on another thread, because replicas may have to open many files.
     async fn notify_registered(&self, epoch: BrokerEpoch) {
         let observer = self.observer.clone();
-        if let Err(error) = tokio::task::spawn_blocking(move || observer.on_registered(epoch)).await {
+        if let Err(error) = self.watching_disks(move || observer.on_registered(epoch)).await {
             tracing::error!("a component of this broker failed to apply the new broker epoch: {error}");
+        }
+    }
+
+    /// Runs blocking work, and meanwhile checks the disks as heartbeats do, so that a hung disk cannot block it forever.
+    async fn watching_disks<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, JoinError> {
+        let mut work = tokio::task::spawn_blocking(work);
+        loop {
+            if let Ok(outcome) = tokio::time::timeout(self.heartbeat_interval, &mut work).await {
+                return outcome;
+            }
+            self.observer.wants_fence();
         }
     }
 
@@ -184,6 +209,13 @@ impl Session {
                     // returns the existing registration, so the replicas may still count as missing afterwards.
                     tokio::time::sleep(RETRY).await;
                     return;
+                }
+                StreamEnd::DirectoriesReopened => {
+                    let observer = self.observer.clone();
+                    if self.watching_disks(move || observer.resume_directories()).await.unwrap_or(true) {
+                        self.broker_status.set_unfenced(false);
+                        return;
+                    }
                 }
                 StreamEnd::Broken(error) => {
                     tracing::debug!("the session stream ended: {error:?}");
@@ -310,6 +342,9 @@ impl Session {
         self.broker_status.set_unfenced(!reply.fenced);
         if reply.may_shut_down {
             self.broker_status.set_may_shut_down();
+        }
+        if !*self.wants_shutdown.borrow() && self.observer.can_resume_directories() {
+            return Err(StreamEnd::DirectoriesReopened);
         }
         Ok(())
     }

@@ -14,6 +14,8 @@ pub struct BrokerStatus {
     cluster_id: OnceLock<Arc<str>>,
     status: watch::Sender<StatusSnapshot>,
     offline_directories: watch::Sender<BTreeSet<DirectoryId>>,
+    /// The directories that have resumed since the last registration.
+    pub(super) resumed_directories: parking_lot::Mutex<BTreeSet<DirectoryId>>,
 }
 
 /// The part of [`BrokerStatus`] that changes.
@@ -49,6 +51,7 @@ impl BrokerStatus {
             cluster_id: cluster_id.map(OnceLock::from).unwrap_or_default(),
             status: watch::Sender::new(status),
             offline_directories: watch::Sender::default(),
+            resumed_directories: parking_lot::Mutex::default(),
         }
     }
 
@@ -129,6 +132,11 @@ impl BrokerStatus {
     /// Notes that a log directory failed; the controller is told immediately.
     pub fn directory_offline(&self, directory: DirectoryId) {
         self.offline_directories.send_if_modified(|offline| offline.insert(directory));
+    }
+
+    pub(crate) fn directory_resumed(&self, directory: DirectoryId) {
+        self.resumed_directories.lock().insert(directory);
+        self.offline_directories.send_if_modified(|offline| offline.remove(&directory));
     }
 
     pub(crate) fn offline_directory_changes(&self) -> watch::Receiver<BTreeSet<DirectoryId>> {

@@ -173,6 +173,10 @@ fn describe_restart(
         (Severity::Warning, format!("broker {id} has restarted with a missing or replaced log directory"))
     } else if lacking > 0 {
         (Severity::Warning, format!("broker {id} has restarted, and {lacking} of its replicas are corrupt or missing"))
+    } else if request.incarnation == before.incarnation
+        && before.offline_directories.iter().any(|directory| request.directories.contains(directory))
+    {
+        (Severity::Info, format!("a log directory of broker {id} is online again"))
     } else if request.clean_shutdown_epoch == before.broker_epoch {
         (Severity::Info, format!("broker {id} has restarted after a clean shutdown"))
     } else {

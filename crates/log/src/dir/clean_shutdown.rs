@@ -1,7 +1,7 @@
 use raftsman_types::BrokerEpoch;
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_small, remove_if_exists, write_atomically};
+use crate::atomic_file::{read_rebuildable, remove_if_exists, write_atomically};
 use crate::error::IoContext;
 
 const NAME: &str = ".kafka_cleanshutdown";
@@ -18,7 +18,7 @@ impl LogDirectory {
     /// crash is not mistaken for a clean shutdown. [`LogDirectory::mark_clean_shutdown`] writes the marker again.
     pub fn take_clean_shutdown(&self) -> Result<Option<CleanShutdown>, DirectoryError> {
         let path = self.path.join(NAME);
-        let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(None) };
+        let Some(bytes) = read_rebuildable(&*self.fs, &path)? else { return Ok(None) };
         remove_if_exists(&*self.fs, &path)?;
         self.fs.sync_directory(&self.path).sync_context(&self.path)?;
         Ok(Some(CleanShutdown { broker_epoch: parse(&String::from_utf8_lossy(&bytes)) }))

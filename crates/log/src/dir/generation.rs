@@ -2,7 +2,7 @@
 //! older copy.
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_small, remove_if_exists, write_atomically};
+use crate::atomic_file::{read_rebuildable, remove_if_exists, write_atomically};
 use crate::error::IoContext;
 
 const NAME: &str = "raftsman-generation";
@@ -15,7 +15,7 @@ impl LogDirectory {
     /// An I/O error.
     pub fn read_generation(&self) -> Result<u64, DirectoryError> {
         let path = self.path.join(NAME);
-        let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(0) };
+        let Some(bytes) = read_rebuildable(&*self.fs, &path)? else { return Ok(0) };
         Ok(String::from_utf8_lossy(&bytes).trim().parse().unwrap_or_else(|error| {
             tracing::warn!(file = %path.display(), "the file is corrupt, so the log directory may be treated as stale: {error}");
             0

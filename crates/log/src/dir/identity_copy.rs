@@ -9,7 +9,7 @@ use raftsman_records::crc32c;
 
 use super::meta_properties::parse;
 use super::{DirectoryError, LogDirectory, MetaProperties};
-use crate::atomic_file::{read_small, write_renamed};
+use crate::atomic_file::{read_rebuildable, write_renamed};
 use crate::error::{StorageError, quoted};
 use crate::fs::FileSystem;
 use crate::journal::Journal;
@@ -41,7 +41,7 @@ impl MetaProperties {
         let path = directory.join(NAME);
         let text = self.to_text();
         let content = format!("{}\n{text}", checksum_of(&text)).into_bytes();
-        if read_small(fs, &path)?.as_ref() == Some(&content) {
+        if read_rebuildable(fs, &path)?.as_ref() == Some(&content) {
             return Ok(());
         }
         write_renamed(fs, &path, &content, false)
@@ -64,7 +64,7 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
-        let bytes = read_small(&*self.fs, &self.path.join(NAME))?.unwrap_or_default();
+        let bytes = read_rebuildable(&*self.fs, &self.path.join(NAME))?.unwrap_or_default();
         let content = String::from_utf8_lossy(&bytes);
         let intact = content.split_once('\n').filter(|(checksum, text)| *checksum == checksum_of(text));
         Ok(intact.and_then(|(_, text)| parse(text).ok()))

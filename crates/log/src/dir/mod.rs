@@ -29,7 +29,7 @@ pub use survey::{ConversionForecast, SurveyedReplica, is_in_use, survey, visit_r
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::atomic_file::parent;
 use crate::error::{IoContext, LogError, StorageError};
@@ -82,13 +82,13 @@ pub struct LogDirectory {
     checkpoints: Mutex<Vec<offset_file::OffsetFile>>,
     /// Handles for syncing the directory's whole file system (`syncfs`), one for each thread that may sync
     /// concurrently. Threads cannot share a handle, because a handle reports a write-back failure to only one caller.
-    volumes: [Mutex<Arc<dyn Volume>>; 2],
+    volumes: [Mutex<Option<Arc<dyn Volume>>>; 2],
     has_volume_failed: AtomicBool,
     sync_parallelism: usize,
     is_case_insensitive: bool,
     journal: Arc<Journal>,
     metrics: DirectoryMetrics,
-    _lock: Box<dyn FileLock>,
+    lock: Arc<dyn FileLock>,
 }
 
 impl LogDirectory {
@@ -109,19 +109,53 @@ impl LogDirectory {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(DirectoryError::InUse { path }),
             Err(error) => return Err(StorageError::new("lock", &lock_path, error).into()),
         };
+        LogDirectory::with_lock(fs, path, lock.into())
+    }
+
+    /// Opens the directory again after its I/O threads were abandoned, and keeps its lock. The files are in the same
+    /// state as after a killed process, and need the same recovery. Blocks for as long as the disk does.
+    ///
+    /// # Errors
+    /// A call is still pending (see `IoThreads::is_drained`), a write or a sync has failed, or an I/O error.
+    pub fn reopen(&self) -> Result<LogDirectory, DirectoryError> {
+        let refuse = |reason: &str| StorageError::new("reopen", &self.path, std::io::Error::other(reason));
+        let drained = self.fs.io_threads().filter(|threads| threads.is_drained());
+        let (threads, fs) = drained.zip(self.fs.with_new_threads()).ok_or_else(|| refuse("it is in use"))?;
+        if let Some(failure) = threads.failure() {
+            return Err(refuse(&format!("a write or a flush has failed: {failure}")).into());
+        }
+        let reopened = LogDirectory::with_lock(fs, self.path.clone(), Arc::clone(&self.lock))?;
+        // Only the old handles reliably report a write-back that failed during the pause.
+        for volume in &self.volumes {
+            let volume = volume.lock().unwrap_or_else(PoisonError::into_inner).take();
+            match volume.map_or(Ok(()), |volume| volume.sync_directly()) {
+                Err(error) if error.kind() == ErrorKind::Unsupported => {}
+                synced => synced.sync_context(&self.path)?,
+            }
+        }
+        self.journal.abandon(refuse("the journal was abandoned"));
+        self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        Ok(reopened)
+    }
+
+    fn with_lock(
+        fs: Arc<dyn FileSystem>,
+        path: PathBuf,
+        lock: Arc<dyn FileLock>,
+    ) -> Result<LogDirectory, DirectoryError> {
         let open_volume = || fs.open_volume(&path).context("open", &path);
         let volumes = [open_volume()?, open_volume()?];
         Ok(LogDirectory {
             checkpoints: Mutex::default(),
             sync_parallelism: volumes[0].sync_parallelism(),
-            volumes: volumes.map(Mutex::new),
+            volumes: volumes.map(Some).map(Mutex::new),
             has_volume_failed: AtomicBool::new(false),
             is_case_insensitive: fs.exists(&path.join(LOCK_NAME.to_ascii_uppercase())).context("check", &path)?,
             journal: Arc::new(Journal::new(Arc::clone(&fs), path.clone())),
             metrics: DirectoryMetrics::default(),
             fs,
             path,
-            _lock: lock,
+            lock,
         })
     }
 

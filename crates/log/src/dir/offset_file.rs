@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, TopicPartition};
 
-use crate::atomic_file::{parent, read_small, remove_if_exists, write_atomically};
+use crate::atomic_file::{parent, read_rebuildable, remove_if_exists, write_atomically};
 use crate::checkpoint::{checkpoint_lines, format_checkpoint};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileSystem, OpenMode};
@@ -118,12 +118,12 @@ impl OffsetFile {
             written: None,
             change_bytes: 0,
         };
-        let Some(bytes) = read_small(fs, &file.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(file) };
+        let Some(bytes) = read_rebuildable(fs, &file.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(file) };
         match parse_offsets(&file.path, &bytes) {
             Ok(offsets) => file.offsets = offsets,
             Err(error) => tracing::warn!("{error}; the file is rebuilt from the logs"),
         }
-        if let Some(changes) = read_small(fs, &file.change_log())? {
+        if let Some(changes) = read_rebuildable(fs, &file.change_log())? {
             file.replay(&changes, crc32c(&bytes));
         }
         Ok(file)
@@ -183,7 +183,7 @@ impl OffsetFile {
         if self.has_changes() {
             self.written = None;
         } else if let Some(written) = self.written
-            && read_small(fs, &self.path)?.is_none_or(|bytes| crc32c(&bytes) != written.checksum)
+            && read_rebuildable(fs, &self.path)?.is_none_or(|bytes| crc32c(&bytes) != written.checksum)
         {
             tracing::warn!(file = %self.path.display(), "rewriting a missing or corrupt checkpoint file");
             self.written = None;

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use crate::atomic_file::{read_small, write_atomically, write_renamed};
+use crate::atomic_file::{read_rebuildable, write_atomically, write_renamed};
 use crate::error::StorageError;
 use crate::fs::FileSystem;
 
@@ -15,7 +15,7 @@ const COPY: &str = "raftsman-metadata-position-copy";
 /// # Errors
 /// An I/O error.
 pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
-    read_small(fs, &directory.join(POSITION_FILE))
+    read_rebuildable(fs, &directory.join(POSITION_FILE))
 }
 
 /// Reads the backup copy, for use when the position file is corrupt. After a power cut the copy may be stale or torn.
@@ -23,7 +23,7 @@ pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
 /// # Errors
 /// An I/O error.
 pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
-    read_small(fs, &directory.join(COPY))
+    read_rebuildable(fs, &directory.join(COPY))
 }
 
 /// Replaces the position file atomically and durably. Also replaces its backup copy, without an fsync.

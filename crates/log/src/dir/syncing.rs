@@ -21,9 +21,9 @@ impl LogDirectory {
     pub fn sync_volume(&self) -> bool {
         let [first, second] = &self.volumes;
         let volume = first.try_lock().unwrap_or_else(|_| second.lock().unwrap_or_else(PoisonError::into_inner));
-        if self.has_volume_failed.load(Ordering::Acquire) {
+        let Some(volume) = volume.as_ref().filter(|_| !self.has_volume_failed.load(Ordering::Acquire)) else {
             return false;
-        }
+        };
         match volume.sync() {
             Ok(()) => true,
             Err(error) if error.kind() == ErrorKind::Unsupported => false,

@@ -116,6 +116,10 @@ impl FileSystem for BoundedFs {
         self.inner.io_threads()
     }
 
+    fn with_new_threads(&self) -> Option<Arc<dyn FileSystem>> {
+        Some(Arc::new(BoundedFs::new(self.inner.with_new_threads()?, Arc::clone(&self.files))))
+    }
+
     fn open_files(&self) -> Option<&Arc<OpenFiles>> {
         Some(&self.files)
     }

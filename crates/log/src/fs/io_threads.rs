@@ -1,10 +1,12 @@
 use std::collections::HashMap;
-use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::io::{self, ErrorKind};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel, sync_channel};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
+
+use crate::error::{is_out_of_files, is_out_of_space};
 
 /// How often a caller that waits for an I/O thread checks whether [`IoThreads::abandon`] was called.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -18,6 +20,10 @@ type Job = Box<dyn FnOnce() + Send>;
 pub struct IoThreads {
     is_enabled: AtomicBool,
     is_abandoned: AtomicBool,
+    /// The number of system calls in progress, including those whose callers have stopped waiting.
+    pending: Arc<AtomicUsize>,
+    /// The first error that has left the content of the disk unknown.
+    failure: Arc<OnceLock<String>>,
     idle: Mutex<Vec<Sender<Job>>>,
     /// How long each calling thread has waited for its pending `Latency::Short` call, to detect a hung disk. The time
     /// is counted in steps of `CHECK_INTERVAL`, so a pause of the whole process adds at most one step.
@@ -30,6 +36,29 @@ pub(super) enum Latency {
     Short,
     /// The time grows with the amount of data, as for a sync or a removal.
     Unbounded,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    Write,
+    Sync,
+}
+
+impl Change {
+    fn is_failure(self, error: &io::Error) -> bool {
+        !(matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unsupported)
+            || is_out_of_files(error)
+            || (self == Change::Write && is_out_of_space(error)))
+    }
+}
+
+/// Counts a system call as pending until it is dropped.
+struct PendingCall(Arc<AtomicUsize>);
+
+impl Drop for PendingCall {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::SeqCst);
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -51,7 +80,18 @@ impl IoThreads {
 
     /// Gives up on a hung disk: all pending and future calls fail. A system call in progress may still take effect.
     pub fn abandon(&self) {
-        self.is_abandoned.store(true, Ordering::Release);
+        self.is_abandoned.store(true, Ordering::SeqCst);
+        lock(&self.idle).clear();
+    }
+
+    /// Whether these threads are abandoned and all their calls have returned, so that they never change the disk again.
+    pub fn is_drained(&self) -> bool {
+        self.is_abandoned.load(Ordering::SeqCst) && self.pending.load(Ordering::SeqCst) == 0
+    }
+
+    /// Returns the error of the first write or sync that failed, even if its caller had stopped waiting.
+    pub fn failure(&self) -> Option<&str> {
+        self.failure.get().map(String::as_str)
     }
 
     /// Returns the longest wait among the pending calls. Calls that can be slow on a healthy disk are not counted.
@@ -60,7 +100,7 @@ impl IoThreads {
     }
 
     fn check_not_abandoned(&self) -> io::Result<()> {
-        if self.is_abandoned.load(Ordering::Acquire) {
+        if self.is_abandoned.load(Ordering::SeqCst) {
             return Err(io::Error::other("the disk does not respond"));
         }
         Ok(())
@@ -71,7 +111,32 @@ impl IoThreads {
         latency: Latency,
         call: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        self.run_boxed(latency, Box::new(call))
+        // The call is counted before `run_boxed` checks `is_abandoned`, so that `is_drained` cannot miss it.
+        self.pending.fetch_add(1, Ordering::SeqCst);
+        let pending = PendingCall(Arc::clone(&self.pending));
+        let counted = move || {
+            let _pending = pending;
+            call()
+        };
+        let outcome = self.run_boxed(latency, Box::new(counted));
+        self.check_not_abandoned().and(outcome)
+    }
+
+    /// Like `run`, but records a failure for [`IoThreads::failure`].
+    pub(super) fn run_change(
+        &self,
+        latency: Latency,
+        change: Change,
+        call: impl FnOnce() -> io::Result<()> + Send + 'static,
+    ) -> io::Result<()> {
+        let failure = Arc::clone(&self.failure);
+        self.run(latency, move || {
+            call().inspect_err(|error| {
+                if change.is_failure(error) {
+                    failure.get_or_init(|| error.to_string());
+                }
+            })
+        })
     }
 
     fn run_boxed<T: Send + 'static>(
@@ -118,8 +183,40 @@ impl IoThreads {
 
     fn return_thread(&self, worker: Sender<Job>) {
         let mut idle = lock(&self.idle);
-        if idle.len() < MAX_IDLE_THREADS {
+        if idle.len() < MAX_IDLE_THREADS && self.check_not_abandoned().is_ok() {
             idle.push(worker);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_abandoned_call_is_pending_until_it_returns_and_its_failure_is_kept() {
+        let full = Some(ErrorKind::StorageFull);
+        for (change, error, is_failure) in [
+            (Change::Sync, None, false),
+            (Change::Sync, full, true),
+            (Change::Write, full, false),
+            (Change::Write, Some(ErrorKind::Other), true),
+        ] {
+            let threads = Arc::new(IoThreads::default());
+            threads.enable();
+            let (resume, paused) = channel();
+            let watchdog = Arc::clone(&threads);
+            let call = move || {
+                watchdog.abandon();
+                paused.recv().unwrap()
+            };
+            threads.run_change(Latency::Short, change, call).unwrap_err();
+            assert!(!threads.is_drained());
+            resume.send(error.map_or(Ok(()), |kind| Err(kind.into()))).unwrap();
+            while !threads.is_drained() {
+                thread::sleep(Duration::from_millis(1));
+            }
+            assert_eq!(threads.failure().is_some(), is_failure);
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use raftsman_types::WallTime;
 
+use super::io_threads::Change;
 use super::io_threads::Latency::{self, Short, Unbounded};
 use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Volume, VolumeSpace, ZeroCopyFile};
 
@@ -74,7 +75,9 @@ impl FileSystem for IsolatedFs {
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
-        self.run(Short, path, |fs, path| fs.sync_directory(path))
+        let inner = Arc::clone(&self.inner);
+        let path = path.to_owned();
+        self.threads.run_change(Short, Change::Sync, move || inner.sync_directory(&path))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -102,6 +105,10 @@ impl FileSystem for IsolatedFs {
         Ok(Arc::new(IsolatedVolume { inner, threads: Arc::clone(&self.threads) }))
     }
 
+    fn with_new_threads(&self) -> Option<Arc<dyn FileSystem>> {
+        Some(Arc::new(IsolatedFs::new(Arc::clone(&self.inner))))
+    }
+
     fn io_threads(&self) -> Option<&IoThreads> {
         Some(&self.threads)
     }
@@ -116,7 +123,11 @@ struct IsolatedVolume {
 impl Volume for IsolatedVolume {
     fn sync(&self) -> io::Result<()> {
         let inner = Arc::clone(&self.inner);
-        self.threads.run(Unbounded, move || inner.sync())
+        self.threads.run_change(Unbounded, Change::Sync, move || inner.sync())
+    }
+
+    fn sync_directly(&self) -> io::Result<()> {
+        self.inner.sync()
     }
 
     fn sync_parallelism(&self) -> usize {
@@ -133,6 +144,16 @@ struct IsolatedFile {
 }
 
 impl IsolatedFile {
+    fn change(
+        &self,
+        latency: Latency,
+        change: Change,
+        call: impl FnOnce(&dyn File) -> io::Result<()> + Send + 'static,
+    ) -> io::Result<()> {
+        let inner = Arc::clone(&self.inner);
+        self.threads.run_change(latency, change, move || call(&*inner))
+    }
+
     fn run<T: Send + 'static>(
         &self,
         latency: Latency,
@@ -171,7 +192,7 @@ impl File for IsolatedFile {
     }
 
     fn detach_page(&self, position: u64) -> io::Result<()> {
-        self.run(Short, move |file| file.detach_page(position))
+        self.change(Short, Change::Write, move |file| file.detach_page(position))
     }
 
     fn bypass_cache(&self) {
@@ -189,16 +210,16 @@ impl File for IsolatedFile {
         let start = copy.as_ptr().align_offset(alignment);
         copy.resize(start, 0);
         copy.extend_from_slice(bytes);
-        self.run(Short, move |file| file.write_all_at(&copy[start..], offset))
+        self.change(Short, Change::Write, move |file| file.write_all_at(&copy[start..], offset))
     }
 
     fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
         let pieces = pieces.to_vec();
-        self.run(Short, move |file| file.write_pieces_at(&pieces, offset))
+        self.change(Short, Change::Write, move |file| file.write_pieces_at(&pieces, offset))
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {
-        self.run(Short, move |file| file.set_length(length))
+        self.change(Short, Change::Write, move |file| file.set_length(length))
     }
 
     fn preallocate(&self, length: u64) -> io::Result<()> {
@@ -220,6 +241,6 @@ impl File for IsolatedFile {
 
     fn sync_data(&self) -> io::Result<()> {
         let latency = if self.length()? <= MAX_SMALL_FILE_BYTES { Short } else { Unbounded };
-        self.run(latency, |file| file.sync_data())
+        self.change(latency, Change::Sync, |file| file.sync_data())
     }
 }

@@ -56,7 +56,12 @@ impl ListedFs {
             return Ok(Arc::clone(file));
         }
         let mut bytes = vec![0; self.entries[index].length as usize];
-        let read = read_full_at(&*self.inner.open(path, OpenMode::Read)?, &mut bytes, 0)?;
+        let uncached = self.inner.open(path, OpenMode::Read)?;
+        let read = match read_full_at(&*uncached, &mut bytes, 0) {
+            // The caller handles the error if it needs the unreadable part.
+            Err(error) if crate::error::is_unreadable(&error) => return Ok(uncached),
+            read => read?,
+        };
         bytes.truncate(read);
         let file: Arc<dyn File> = Arc::new(CachedFile(bytes));
         cached.truncate(MAX_CACHED_FILES - 1);

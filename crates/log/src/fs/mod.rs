@@ -9,6 +9,7 @@ mod isolated;
 mod links;
 mod listed;
 mod lock;
+mod masked;
 mod open_files;
 mod platform;
 mod read_window;
@@ -23,6 +24,7 @@ pub use isolated::IsolatedFs;
 pub use links::{DanglingLink, Link};
 pub(crate) use listed::ListedFs;
 pub(crate) use lock::is_locked;
+pub(crate) use masked::{MaskedFile, MaskedFs};
 pub use open_files::OpenFiles;
 pub(crate) use open_files::SegmentFile;
 pub use real::RealFs;
@@ -36,6 +38,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_types::WallTime;
+
+use crate::error::{is_media_error, unreadable};
 
 /// Capacity of a volume in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,6 +93,11 @@ pub trait Volume: Send + Sync + fmt::Debug {
     /// A failed write-back is reported once and may concern any file on the volume. Returns `Unsupported` if a volume
     /// sync does not guarantee durability on this system.
     fn sync(&self) -> io::Result<()>;
+
+    /// Like [`Volume::sync`], but on the calling thread, and also after [`IoThreads::abandon`].
+    fn sync_directly(&self) -> io::Result<()> {
+        self.sync()
+    }
 
     /// How many files to sync in parallel if the volume cannot be synced as a whole.
     fn sync_parallelism(&self) -> usize {
@@ -164,6 +173,11 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
 
     /// Returns the threads that run this file system's calls, if it is an [`IsolatedFs`].
     fn io_threads(&self) -> Option<&IoThreads> {
+        None
+    }
+
+    /// Returns the same file system with new I/O threads, if it is an [`IsolatedFs`].
+    fn with_new_threads(&self) -> Option<Arc<dyn FileSystem>> {
         None
     }
 
@@ -269,13 +283,18 @@ fn read_and_discard(file: &(impl File + ?Sized), offset: u64, length: usize) -> 
     Ok(())
 }
 
-/// Reads until `buffer` is full or the file ends. Returns the number of bytes read.
+/// Reads until `buffer` is full or the file ends. Returns the number of bytes read. Retries once after a media error,
+/// and then reports the file as unreadable.
 pub(crate) fn read_full_at(file: &dyn File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     let mut filled = 0;
+    let mut may_retry = true;
     while filled < buffer.len() {
-        match file.read_at(&mut buffer[filled..], offset + filled as u64)? {
-            0 => break,
-            n => filled += n,
+        match file.read_at(&mut buffer[filled..], offset + filled as u64) {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if !is_media_error(&error) => return Err(error),
+            Err(_) if may_retry => may_retry = false,
+            Err(error) => return Err(unreadable(error)),
         }
     }
     Ok(filled)

@@ -1,6 +1,9 @@
 use std::fs;
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
+
+use crate::error::is_media_error;
 
 /// The alignment of position, length and memory that direct I/O needs.
 const ALIGNMENT: usize = 4096;
@@ -13,6 +16,8 @@ pub(super) struct ReadWindow {
     memory: Vec<u8>,
     position: u64,
     length: usize,
+    /// The last window that could not be read. It is read block by block, so that only its bad blocks fail.
+    failed: Range<u64>,
 }
 
 impl ReadWindow {
@@ -28,7 +33,11 @@ impl ReadWindow {
             self.position = offset - offset % ALIGNMENT as u64;
             self.length = 0;
             self.length = loop {
-                match file.read_at(window, self.position) {
+                let length = if self.failed.contains(&offset) { ALIGNMENT } else { capacity };
+                match file.read_at(&mut window[..length], self.position) {
+                    Err(error) if is_media_error(&error) && length > ALIGNMENT => {
+                        self.failed = self.position..self.position + length as u64;
+                    }
                     Err(error) if error.kind() == ErrorKind::Interrupted => {}
                     read => break read?,
                 }

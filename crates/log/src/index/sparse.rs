@@ -25,8 +25,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         storage.directory.join(format!("{base_offset:020}.{}", E::SUFFIX))
     }
 
-    /// Loads an index by reading its file's length and last entry. Returns `None` if the file is missing or ends with a
-    /// partial entry.
+    /// Loads an index by reading its file's length and last entry. Returns `None` if the file is missing, is unreadable
+    /// or ends with a partial entry.
     pub(crate) fn load(storage: &LogStorage, base_offset: i64) -> Result<Option<SparseIndex<E>>, StorageError> {
         let path = Self::path(storage, base_offset);
         let Some(file) = open_if_exists(&*storage.fs, &path)? else { return Ok(None) };
@@ -37,10 +37,10 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
         let persisted = entries as u32;
         let last = match persisted.checked_sub(1) {
-            Some(i) => Some(read_entry(&*file, i).context("read", &path)?),
+            Some(i) => if_readable(read_entry(&*file, i), &path)?,
             None => None,
         };
-        Ok(Some(SparseIndex { persisted, last, pending: Vec::new() }))
+        Ok((persisted == 0 || last.is_some()).then(|| SparseIndex { persisted, last, pending: Vec::new() }))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -83,9 +83,9 @@ impl<E: IndexEntry> SparseIndex<E> {
         let path = Self::path(storage, base_offset);
         let Some(file) = self.open_if_complete(storage, &path)? else { return Ok(None) };
         let file = storage.reader(file);
-        let count = partition_point(&file, self.persisted, |entry: &E| entry.key() <= key).context("read", &path)?;
-        match count.checked_sub(1) {
-            Some(i) => read_entry(&file, i).context("read", &path).map(Some),
+        let count = if_readable(partition_point(&file, self.persisted, |entry: &E| entry.key() <= key), &path)?;
+        match count.and_then(|count| count.checked_sub(1)) {
+            Some(i) => if_readable(read_entry(&file, i), &path),
             None => Ok(None),
         }
     }
@@ -97,9 +97,11 @@ impl<E: IndexEntry> SparseIndex<E> {
             && let Some(file) = self.open_if_complete(storage, &path)?
         {
             let file = storage.reader(file);
-            let below = partition_point(&file, self.persisted, |entry: &E| entry.key() < key).context("read", &path)?;
-            if below < self.persisted {
-                return read_entry(&file, below).context("read", &path).map(Some);
+            let below = if_readable(partition_point(&file, self.persisted, |entry: &E| entry.key() < key), &path)?;
+            if let Some(below) = below.filter(|below| *below < self.persisted)
+                && let Some(entry) = if_readable(read_entry(&file, below), &path)?
+            {
+                return Ok(Some(entry));
             }
         }
         Ok(self.pending.iter().find(|entry| entry.key() >= key).copied())
@@ -124,6 +126,10 @@ impl<E: IndexEntry> SparseIndex<E> {
         let mut bytes = Vec::with_capacity(self.pending.len() * E::BYTES);
         self.pending.iter().for_each(|entry| entry.encode(&mut bytes));
         let file = storage.fs.open(&path, OpenMode::Create).context("open", &path)?;
+        // Overwriting a part of an unreadable block would fail.
+        if self.persisted == 0 && if_readable(read_full_at(&*file, &mut vec![0; bytes.len()], 0), &path)?.is_none() {
+            file.set_length(0).context("truncate", &path)?;
+        }
         file.write_all_at(&bytes, u64::from(self.persisted) * E::BYTES as u64).context("write", &path)?;
         self.persisted += self.pending.len() as u32;
         self.pending = Vec::new();
@@ -163,7 +169,7 @@ impl<E: IndexEntry> SparseIndex<E> {
             self.persisted = 0;
             return Ok(());
         };
-        let kept = partition_point(&*file, self.persisted, keep).context("read", &path)?;
+        let kept = if_readable(partition_point(&*file, self.persisted, keep), &path)?.unwrap_or(0);
         if kept < self.persisted {
             let writable = storage.fs.open(&path, OpenMode::ReadWrite).context("open", &path)?;
             writable.set_length(u64::from(kept) * E::BYTES as u64).context("truncate", &path)?;
@@ -173,6 +179,14 @@ impl<E: IndexEntry> SparseIndex<E> {
             self.last = Some(read_entry(&*file, i).context("read", &path)?);
         }
         Ok(())
+    }
+}
+
+/// Returns `None` if the disk cannot read the index. Lookups then scan the segment, until a scrub rebuilds the index.
+fn if_readable<T>(read: std::io::Result<T>, path: &Path) -> Result<Option<T>, StorageError> {
+    match read.context("read", path) {
+        Err(error) if error.is_unreadable() => Ok(None),
+        read => read.map(Some),
     }
 }
 

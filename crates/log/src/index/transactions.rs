@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerId};
 
-use crate::atomic_file::{read_small, remove_if_exists};
+use crate::atomic_file::{read_rebuildable, remove_if_exists};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode, read_full_at};
 use crate::producer::TransactionSeal;
@@ -122,7 +122,7 @@ impl TransactionIndex {
     /// Loads a segment's index. Returns `None` if the file is corrupt and has to be rebuilt.
     pub(crate) fn load(storage: &LogStorage, base_offset: Offset) -> Result<Option<TransactionIndex>, StorageError> {
         let path = TransactionIndex::path(storage, base_offset);
-        let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
+        let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
         let entries = parse_transaction_index(&bytes, base_offset);
         Ok(entries.map(TransactionIndex::written))
     }
@@ -151,7 +151,7 @@ impl TransactionIndex {
         if self.persisted == 0 {
             return Ok(Some(Vec::new()));
         }
-        let bytes = read_small(&*storage.fs, &TransactionIndex::path(storage, base_offset))?.unwrap_or_default();
+        let bytes = read_rebuildable(&*storage.fs, &TransactionIndex::path(storage, base_offset))?.unwrap_or_default();
         let is_intact = bytes.get(..self.persisted * ENTRY_BYTES).is_some_and(|written| {
             written.chunks(BLOCK_ENTRIES * ENTRY_BYTES).map(checksum).eq(self.blocks.iter().map(|block| block.checksum))
         });

@@ -306,6 +306,13 @@ impl Journal {
         Ok(self.remove_files()?)
     }
 
+    /// Closes the files without changing them. Every later commit fails with `error`.
+    pub(crate) fn abandon(&self, error: StorageError) {
+        *lock(&self.other) = None;
+        *lock(&self.writer) = Writer { failed: Some(error), ..Writer::default() };
+        *lock(&self.queue) = Queue::default();
+    }
+
     fn remove_files(&self) -> Result<(), StorageError> {
         let fs = &*self.fs;
         let directory = &self.directory;

@@ -11,7 +11,7 @@ use raftsman_types::Offset;
 
 use super::Log;
 use super::partition_files::PROGRESS_NAME;
-use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
+use crate::atomic_file::{read_rebuildable, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::compaction::gap_of;
 use crate::error::{LogError, ReadError, StorageError};
@@ -65,7 +65,7 @@ impl Log {
 
     fn read_progress(&self) -> Result<Offset, LogError> {
         let path = self.storage.directory.join(PROGRESS_NAME);
-        let Some(bytes) = read_small(&*self.storage.fs, &path)? else { return Ok(0) };
+        let Some(bytes) = read_rebuildable(&*self.storage.fs, &path)? else { return Ok(0) };
         let offsets = parse_checkpoint(&path, &bytes, |words| words.first()?.parse().ok())?;
         Ok(offsets.first().copied().unwrap_or(0))
     }

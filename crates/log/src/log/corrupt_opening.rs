@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::sync::Arc;
 
 use raftsman_types::Offset;
 
@@ -10,7 +11,7 @@ use super::recovery::Keeping;
 use super::replaced_segments::replaced_by;
 use super::{Log, LogOpening, OpeningWork, Recovery};
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
-use crate::fs::OpenMode;
+use crate::fs::{FileSystem, MaskedFs, OpenMode};
 use crate::repair::{SegmentBytes, keep_truncated, written_end};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -28,7 +29,7 @@ impl LogOpening {
     /// As for [`Log::open_unsynced`].
     pub fn open_for_repair(self, report: &dyn Fn(OpeningWork), quarantine: &Path) -> Result<(Log, Recovery), LogError> {
         let keeping = Keeping { truncated_in: Some(quarantine), topic_id: true, ..Keeping::default() };
-        self.open_corrupt(report, keeping, false)
+        self.open_unreadable(report, keeping, false)
     }
 
     /// Like [`open_for_repair`](Self::open_for_repair), but also opens a log that has lost its last batches, using the
@@ -37,7 +38,7 @@ impl LogOpening {
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open_incomplete(self) -> Result<(Log, Recovery), LogError> {
-        self.open_corrupt(&|_| (), Keeping::default(), true)
+        self.open_unreadable(&|_| (), Keeping::default(), true)
     }
 
     /// Quarantines the segments that compaction has merged into the one at `base_offset`. Returns false if none.
@@ -57,6 +58,24 @@ impl LogOpening {
         Ok(!replaced.is_empty())
     }
 
+    /// Opens the log. If a segment cannot be read, opens the log again with the unreadable blocks masked.
+    fn open_unreadable(
+        self,
+        report: &dyn Fn(OpeningWork),
+        keeping: Keeping<'_>,
+        may_lose_end: bool,
+    ) -> Result<(Log, Recovery), LogError> {
+        match self.clone().open_corrupt(report, keeping, may_lose_end) {
+            Err(LogError::Storage(error)) if error.unreadable_segment().is_some() => {
+                tracing::error!("{error}; the segment is treated as corrupt");
+                let masked = Arc::new(MaskedFs::new(self.fs.clone(), may_lose_end));
+                let keeping = Keeping { masked: Some(&masked), ..keeping };
+                LogOpening { fs: masked.clone(), ..self }.open_corrupt(report, keeping, may_lose_end)
+            }
+            opened => opened,
+        }
+    }
+
     fn open_corrupt(
         self,
         report: &dyn Fn(OpeningWork),
@@ -73,7 +92,7 @@ impl LogOpening {
             opened = self.clone().open_keeping(report, keeping);
         }
         let Err(LogError::CorruptBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
-        let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, keeping.truncated_in)?;
+        let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, keeping)?;
         if !is_intact && !may_lose_end {
             return opened;
         }
@@ -98,6 +117,18 @@ impl LogOpening {
                 corrupt.iter().any(|(base, at)| *base == segment.base_offset && *at < segment.size);
         }
         opened
+    }
+}
+
+impl Log {
+    /// Flags the segments with masked blocks for repair, and switches to the real file system, which it returns.
+    pub(super) fn unmask(&mut self, masked: &MaskedFs) -> Arc<dyn FileSystem> {
+        self.storage.fs = Arc::clone(&masked.inner);
+        for segment in &mut self.segments {
+            segment.is_marked_corrupt |= masked.masked_end(&segment.path(&self.storage)).is_some();
+            segment.close_file();
+        }
+        Arc::clone(&masked.inner)
     }
 }
 
@@ -144,11 +175,11 @@ fn end_of_log(
     storage: &LogStorage,
     recovery_point: Offset,
     protected_end: Offset,
-    quarantine: Option<&Path>,
+    keeping: Keeping<'_>,
 ) -> Result<(Offset, bool), StorageError> {
     let lengths = segment_lengths(storage)?;
     let known_end = lengths.keys().copied().fold(protected_end, Offset::max);
-    let Some((&base_offset, _)) = lengths.iter().rfind(|(_, length)| **length > 0) else {
+    let Some((&base_offset, &length)) = lengths.iter().rfind(|(_, length)| **length > 0) else {
         return Ok((known_end, false));
     };
     let path = Segment::log_path(storage, base_offset);
@@ -161,10 +192,13 @@ fn end_of_log(
             tail = position + bytes.len() as u64;
             ControlFlow::Continue(())
         })?;
+        file.check_readable_from(tail)?;
     }
+    let is_readable =
+        keeping.masked.and_then(|masked| masked.masked_end(&path)).is_none_or(|end| end.min(length) <= tail);
     let known_end = known_end.max(written_end(&*storage.fs, &path, tail, end, false)?.unwrap_or(end));
     if end == known_end {
-        keep_truncated(storage, quarantine, base_offset, Some(tail))?;
+        keep_truncated(storage, keeping.truncated_in, base_offset, Some(tail))?;
     }
-    Ok((known_end, end == known_end))
+    Ok((known_end, end == known_end && is_readable))
 }

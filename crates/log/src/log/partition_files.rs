@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{CollectMap, Offset, TopicId};
 
 use super::{Log, START_PREFIX};
-use crate::atomic_file::{TEMPORARY_SUFFIX, read_small, remove_if_exists, write_renamed};
+use crate::atomic_file::{TEMPORARY_SUFFIX, read_rebuildable, read_small, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
@@ -33,7 +33,13 @@ pub(crate) const CORRUPT_SUFFIX: &str = ".corrupt";
 /// Returns the topic id in a partition's directory, if there is one.
 pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Option<TopicId>, LogError> {
     let path = directory.join(TOPIC_ID_NAME);
-    let Some(bytes) = read_small(fs, &path)? else { return Ok(None) };
+    let bytes = match read_small(fs, &path) {
+        Err(error) if error.is_unreadable() => {
+            tracing::warn!("{error}; the file is treated as missing");
+            return Ok(None);
+        }
+        read => read?.unwrap_or_default(),
+    };
     if bytes.iter().all(|byte| *byte == 0) {
         // Treat an empty or zero-filled file as missing. A power failure before the log's first flush leaves such a
         // file.
@@ -79,7 +85,7 @@ pub(super) struct Caps {
 /// more batches.
 pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageError> {
     let path = cap_path(storage);
-    let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(None) };
+    let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { return Ok(None) };
     let offsets = parse_checkpoint(&path, &bytes, |words| match words {
         [offset] => offset.parse::<Offset>().ok(),
         _ => None,
@@ -170,7 +176,7 @@ pub(super) fn write_snapshot(
 
 /// Returns the snapshot as of `offset`. Returns `None` if it is missing or unreadable.
 pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
-    let bytes = read_small(&*storage.fs, &snapshot_path(storage, offset))?;
+    let bytes = read_rebuildable(&*storage.fs, &snapshot_path(storage, offset))?;
     Ok(bytes.and_then(|bytes| decode_snapshot(&bytes, offset).ok()))
 }
 
@@ -205,7 +211,7 @@ pub(super) fn load_snapshot(
 ) -> Result<Option<(Offset, ProducerState)>, StorageError> {
     for offset in snapshots.iter().rev().copied().filter(|offset| *offset <= limit) {
         let path = snapshot_path(storage, offset);
-        let Some(bytes) = read_small(&*storage.fs, &path)? else { continue };
+        let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { continue };
         match decode_snapshot(&bytes, offset) {
             Ok(snapshot) => return Ok(Some((offset, snapshot.producers))),
             Err(reason) => {

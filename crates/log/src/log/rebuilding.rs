@@ -139,7 +139,8 @@ impl Log {
     fn replay_and_write(&mut self, first: usize, i: usize, from: Offset) -> Result<(), StorageError> {
         let mut aborted = Vec::new();
         for replayed in first..=i {
-            aborted = self.replay_segment(replayed, from)?;
+            aborted.clear();
+            self.replay_segment(replayed, from, &mut aborted)?;
         }
         if self.has_corrupt_transaction_index(i)? {
             remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;

@@ -9,7 +9,7 @@ use super::replaced_segments::replaced_by;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
-use crate::fs::OpenMode;
+use crate::fs::{MaskedFs, OpenMode};
 use crate::index::TransactionIndex;
 use crate::repair::{keep_truncated, written_end};
 use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
@@ -70,6 +70,8 @@ pub(super) struct Keeping<'a> {
     /// Whether to skip reading the topic id from `partition.metadata`. Set if the caller has just read that file and
     /// passes the id from it.
     pub(super) topic_id: bool,
+    /// Set if the log is opened through this file system, because a segment has unreadable blocks.
+    pub(super) masked: Option<&'a MaskedFs>,
 }
 
 /// The result of reading a segment batch by batch.

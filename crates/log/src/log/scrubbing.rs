@@ -42,7 +42,7 @@ pub enum ScrubVerdict {
     Stopped,
     /// The batches are intact, but this index is missing or contradicts them.
     WrongIndex(PathBuf),
-    /// The segment is missing, truncated or has an invalid batch. The string describes the problem.
+    /// The segment is missing, truncated, unreadable or has an invalid batch. The string describes the problem.
     Corrupt(String),
 }
 
@@ -71,7 +71,7 @@ impl SegmentScrub {
     /// Reads the whole segment, and calls `visit` for each batch with a valid checksum.
     ///
     /// # Errors
-    /// The segment cannot be read.
+    /// An I/O error other than an unreadable block.
     pub fn run(&self, visit: &mut dyn FnMut(&BatchHeader) -> ControlFlow<()>) -> Result<ScrubVerdict, StorageError> {
         let base_offset = self.offsets.start;
         let path = self.path.display();
@@ -82,7 +82,11 @@ impl SegmentScrub {
         let mut expected = base_offset;
         loop {
             let position = scanner.position();
-            let header = match self.read_batch(file, &mut scanner, expected)? {
+            let scanned = match self.read_batch(file, &mut scanner, expected) {
+                Err(error) if error.is_unreadable() => return Ok(ScrubVerdict::Corrupt(error.to_string())),
+                scanned => scanned?,
+            };
+            let header = match scanned {
                 Scanned::Batch(header) => header,
                 Scanned::End => break,
                 Scanned::Bad(problem) => {

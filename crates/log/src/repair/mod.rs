@@ -5,6 +5,7 @@
 //! segments do not change. Only the swap needs the log (`log::repairing`). [`salvage`] reads from files that no log has
 //! open. [`torn`] tells corruption from a torn write.
 
+mod quarantined;
 mod salvage;
 mod scan;
 mod segment_repair;
@@ -12,6 +13,7 @@ mod skipping;
 mod torn;
 mod writing;
 
+pub use quarantined::QuarantinedSegment;
 pub(crate) use salvage::keep_truncated;
 pub use salvage::{last_salvageable_batch, salvage};
 pub(crate) use scan::SegmentBytes;

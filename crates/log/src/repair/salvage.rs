@@ -67,10 +67,13 @@ pub fn last_salvageable_batch(
     let mut last = None;
     for (path, offsets) in segment_files(fs, directory)?.into_iter().rev() {
         if let Some(segment) = SegmentBytes::open(fs, &path, offsets, None)? {
-            segment.visit_valid(|_, header, _| {
+            let mut end = 0;
+            segment.visit_valid(|position, header, bytes| {
                 last = Some((header.last_offset(), header.partition_leader_epoch));
+                end = position + bytes.len() as u64;
                 ControlFlow::Continue(())
             })?;
+            segment.check_readable_from(end)?;
         }
         if last.is_some() {
             break;
@@ -126,7 +129,10 @@ pub(crate) fn keep_truncated(
 
 /// Lists the `.log` files in ascending order of base offset. Each has the offset range from its own base offset to that
 /// of the next file, or to `Offset::MAX` for the last file.
-fn segment_files(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<(PathBuf, Range<Offset>)>, StorageError> {
+pub(super) fn segment_files(
+    fs: &dyn FileSystem,
+    directory: &Path,
+) -> Result<Vec<(PathBuf, Range<Offset>)>, StorageError> {
     let entries = match fs.list(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         listed => listed.context("list", directory)?,

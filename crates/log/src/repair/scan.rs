@@ -3,7 +3,6 @@
 use std::io::ErrorKind;
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_records::{
@@ -13,7 +12,7 @@ use raftsman_types::Offset;
 
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem, OpenMode, read_full_at};
+use crate::fs::{File, FileSystem, MaskedFile, OpenMode, read_full_at};
 use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
@@ -23,9 +22,9 @@ const LENGTH_FIELD: Range<usize> = 8..BATCH_PREFIX_BYTES;
 const MAGIC_POSITION: usize = 16;
 pub(super) const CRC_POSITION: usize = 17;
 
-/// The file of a segment, which may be corrupt.
+/// The file of a segment, which may be corrupt. Unreadable blocks appear as corrupt bytes.
 pub(crate) struct SegmentBytes<'a> {
-    pub(crate) file: Arc<dyn File>,
+    pub(crate) file: MaskedFile,
     pub(crate) length: u64,
     /// The first offset that may not have been flushed. From here on, a crash can leave stale disk blocks that look
     /// like batches. In this part of the file, a batch that follows corrupt bytes is therefore accepted only if its
@@ -47,10 +46,15 @@ impl<'a> SegmentBytes<'a> {
     ) -> Result<Option<SegmentBytes<'a>>, StorageError> {
         let file = match fs.open(path, OpenMode::Read) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            opened => opened.context("open", path)?,
+            opened => MaskedFile::new(opened.context("open", path)?),
         };
         let length = file.length().context("read", path)?;
         Ok(Some(SegmentBytes { file, length, unflushed_from: Offset::MAX, path, offsets, epochs }))
+    }
+
+    /// Fails if a read has met an unreadable block at or after `position`.
+    pub(crate) fn check_readable_from(&self, position: u64) -> Result<(), StorageError> {
+        self.file.check_readable_from(position).context("read", self.path)
     }
 
     /// Calls `visit` with the position, header and bytes of each valid batch.
@@ -139,7 +143,7 @@ impl<'a> SegmentBytes<'a> {
     pub(super) fn read(&self, range: Range<u64>) -> Result<Vec<u8>, StorageError> {
         let mut bytes =
             vec![0; range.end.min(self.length).saturating_sub(range.start).min(MAX_EXAMINED_BYTES) as usize];
-        let read = read_full_at(&*self.file, &mut bytes, range.start).context("read", self.path)?;
+        let read = read_full_at(&self.file, &mut bytes, range.start).context("read", self.path)?;
         bytes.truncate(read);
         Ok(bytes)
     }
@@ -149,7 +153,7 @@ impl<'a> SegmentBytes<'a> {
     }
 
     fn scanner(&self, position: u64, block_bytes: usize) -> BatchScanner<'_> {
-        BatchScanner::new(&*self.file, self.path, position, self.length, block_bytes)
+        BatchScanner::new(&self.file, self.path, position, self.length, block_bytes)
     }
 
     fn header_after(&self, position: u64, header: &BatchHeader) -> Result<Scanned<BatchHeader>, StorageError> {

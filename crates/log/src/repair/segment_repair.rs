@@ -11,7 +11,7 @@ use super::{KnownTransactions, SegmentBytes, salvage};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
-use crate::fs::OpenMode;
+use crate::fs::{File, OpenMode};
 use crate::log::corruption_mark_path;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -80,13 +80,21 @@ pub struct SegmentRepair {
     /// The byte ranges of the corrupt segment file that hold no valid batches.
     pub(super) corrupt: Vec<Range<u64>>,
     spooled: u64,
+    has_read_errors: bool,
     /// Whether the fetched batches have a record for each offset that they replace.
     has_all_records: bool,
 }
 
 impl SegmentRepair {
     pub(crate) fn new(target: RepairTarget) -> SegmentRepair {
-        SegmentRepair { target, parts: Vec::new(), corrupt: Vec::new(), spooled: 0, has_all_records: true }
+        SegmentRepair {
+            target,
+            parts: Vec::new(),
+            corrupt: Vec::new(),
+            spooled: 0,
+            has_read_errors: false,
+            has_all_records: true,
+        }
     }
 
     pub fn base_offset(&self) -> Offset {
@@ -96,6 +104,11 @@ impl SegmentRepair {
     /// Returns the size of the repaired segment so far: the total size of the intact and the fetched batches.
     pub fn size(&self) -> u64 {
         self.parts.iter().map(Part::size).sum()
+    }
+
+    /// Returns whether the scan has met unreadable blocks. Another scan may then find more intact batches.
+    pub fn has_read_errors(&self) -> bool {
+        self.has_read_errors
     }
 
     /// Reads the whole segment. Returns whether it needs a repair.
@@ -133,6 +146,7 @@ impl SegmentRepair {
                 }
                 ControlFlow::Continue(())
             })?;
+            self.has_read_errors = file.check_readable_from(0).is_err();
         }
         corrupt.extend(Some(valid_end..length).filter(|rest| !rest.is_empty()));
         if !target.is_before_gap || valid_end < length.max(target.size) {

@@ -40,6 +40,7 @@ pub(crate) fn written_end(
         }
         ControlFlow::Continue(())
     })?;
+    segment.check_readable_from(position)?;
     if let Some(next) = next_valid {
         let bytes = segment.read(position..next.next_multiple_of(SECTOR_BYTES as u64))?;
         return Ok((!has_unwritten_sector(&bytes, position, offset)).then_some(end));

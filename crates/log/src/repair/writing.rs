@@ -11,7 +11,7 @@ use super::segment_repair::{Content, Part};
 use super::{SegmentBytes, SegmentRepair};
 use crate::atomic_file::{TEMPORARY_SUFFIX, parent, remove_if_exists};
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem, OpenMode, read_full_at};
+use crate::fs::{File, FileSystem, MaskedFs, OpenMode, read_full_at};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -150,7 +150,7 @@ impl SegmentRepair {
     /// # Errors
     /// Fails on an I/O error.
     pub fn copy_corrupt_bytes(&self, directory: &Path) -> Result<(), StorageError> {
-        let fs = &*self.target.storage.fs;
+        let fs = &MaskedFs::new(self.target.storage.fs.clone(), false);
         fs.create_directories(directory).context("create", directory)?;
         for bytes in &self.corrupt {
             let path = directory.join(format!("{:020}.log.{}", self.base_offset(), bytes.start));

@@ -1,5 +1,6 @@
 mod coverage;
 mod fault;
+mod media;
 mod state;
 mod write_back;
 
@@ -152,6 +153,7 @@ impl FileSystem for MemoryFs {
                     state.change(FaultTarget::Write)?;
                     let content = state.file_mut(id)?;
                     content.current.clear();
+                    content.unreadable = 0..0;
                     content.reserved_bytes = 0;
                     content.dirty_from = 0;
                 }
@@ -383,6 +385,7 @@ impl File for MemoryFile {
         let content = state.file_mut(self.id)?;
         let rest = content.current.get(offset as usize..).unwrap_or_default();
         let length = rest.len().min(buffer.len());
+        content.check_readable(offset..offset + length as u64)?;
         buffer[..length].copy_from_slice(&rest[..length]);
         Ok(length)
     }
@@ -437,6 +440,7 @@ impl File for MemoryFile {
         content.reserved_bytes = 0;
         let shorter = (length as usize).min(content.current.len());
         content.current.resize(length as usize, 0);
+        content.unreadable.end = content.unreadable.end.min(length);
         content.dirty_from = content.dirty_from.min(shorter);
         Ok(())
     }

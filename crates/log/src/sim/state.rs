@@ -19,6 +19,7 @@ pub(super) struct FsState {
     pub(super) plan: Option<FaultPlan>,
     /// Whether the fault of the most recently injected `FaultPlan` has been triggered.
     pub(super) struck: bool,
+    pub(super) pause: Option<super::media::Pause>,
     pub(super) powerless: bool,
     /// The number of simulated crashes and kills so far. A handle is valid only while this number is the same as when
     /// the handle was opened.
@@ -76,6 +77,7 @@ pub(super) struct FileContent {
     pub(super) reserved_bytes: u64,
     /// Whether the file is missing from the simulated page cache, so that a read would block.
     pub(super) is_cold: bool,
+    pub(super) unreadable: std::ops::Range<u64>,
     pub(super) failed_write_backs: FailedWriteBacks,
     /// Whether a failed write-back has lost unsynced data.
     pub(super) has_lost_some: bool,
@@ -89,6 +91,7 @@ impl Default for FsState {
             next_inode: ROOT + 1,
             plan: None,
             struck: false,
+            pause: None,
             powerless: false,
             life: 0,
             locked: BTreeSet::new(),
@@ -231,6 +234,9 @@ impl FsState {
     pub(super) fn strike(&mut self, target: FaultTarget) -> Option<Fault> {
         if self.powerless {
             return Some(Fault::PowerCut);
+        }
+        if let Some(pause) = self.pause.take_if(|pause| pause.at <= self.changes) {
+            (pause.meanwhile)();
         }
         self.changes += 1;
         let plan = self.plan.as_mut()?;

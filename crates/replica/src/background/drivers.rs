@@ -1,7 +1,7 @@
 //! The threads and tasks that run the replicas' background work.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 
 use parking_lot::Mutex;
@@ -14,7 +14,7 @@ use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
 use crate::manager::{Drivers, Replicas};
-use crate::partition::core::{Core, FetchStream};
+use crate::partition::core::{Core, Directory, FetchStream};
 use crate::partition::isr_queue;
 use crate::repair::{RepairIo, TokioIo};
 use crate::scrub::schedule::ScrubSettings;
@@ -70,35 +70,33 @@ impl Drivers for Threads {
         let drive_remote = |shared| self.runtime.spawn(boxed(remote::drive(Arc::clone(&inner.core), shared)));
         let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task, repair_task]);
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
-        let mut threads = self.threads.lock();
-        for directory in inner.directories.iter() {
-            let core = Arc::clone(&inner.core);
-            let directory = Arc::clone(directory);
-            let thread = std::thread::Builder::new().name("flusher".to_owned());
-            threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
-        }
-        for directory in inner.directories.iter() {
-            let core = Arc::clone(&inner.core);
-            let directory = Arc::clone(directory);
-            let inner = Arc::downgrade(inner);
-            let thread = std::thread::Builder::new().name("write-behind".to_owned());
-            threads.push(thread.spawn(move || write_behind::drive(&core, &directory, &inner))?);
-        }
         inner.core.scrubber.set_settings(ScrubSettings::of(&inner.core.image(), &inner.core.config));
         for directory in inner.directories.iter() {
-            let core = Arc::clone(&inner.core);
-            let directory = Arc::clone(directory);
-            let inner = Arc::downgrade(inner);
-            let progress = scrubber::load_progress(&core, &directory);
-            let thread = std::thread::Builder::new().name("log-scrubber".to_owned());
-            threads.push(thread.spawn(move || scrubber::drive(&core, &directory, &inner, progress))?);
+            scrubber::load_progress(&inner.core, directory);
+            self.start_directory(inner, directory)?;
         }
+        let mut threads = self.threads.lock();
         self.start_cleaners(&mut threads, inner)?;
         let core = Arc::clone(&inner.core);
         let inner = Arc::downgrade(inner);
         let thread = std::thread::Builder::new().name("replica-keeper".to_owned());
         threads.push(thread.spawn(move || housekeeping::drive(&core, &inner))?);
         Ok(())
+    }
+
+    fn start_directory(&self, inner: &Arc<Replicas>, directory: &Arc<Directory>) -> std::io::Result<()> {
+        let mut threads = self.threads.lock();
+        threads.retain(|thread| !thread.is_finished());
+        let mut spawn = |name: &str, drive: fn(&Arc<Core>, &Arc<Directory>, &Weak<Replicas>)| {
+            let core = Arc::clone(&inner.core);
+            let directory = Arc::clone(directory);
+            let inner = Arc::downgrade(inner);
+            let thread = std::thread::Builder::new().name(name.to_owned());
+            thread.spawn(move || drive(&core, &directory, &inner)).map(|thread| threads.push(thread))
+        };
+        spawn("flusher", |core, directory, _| flusher::drive(core, directory))?;
+        spawn("write-behind", |core, directory, inner| write_behind::drive(core, directory, inner))?;
+        spawn("log-scrubber", |core, directory, inner| scrubber::drive(core, directory, inner))
     }
 
     fn reconfigure_cleaner(&self, inner: &Arc<Replicas>, config: CleanerConfig) -> std::io::Result<()> {

@@ -27,7 +27,7 @@ const MAX_ATTEMPTS: usize = 10;
 const YIELD_FACTOR: u32 = 4;
 
 /// Loads a directory's scrub progress and publishes it for status reports. Called before the thread starts.
-pub(crate) fn load_progress(core: &Core, directory: &Directory) -> ScrubProgress {
+pub(crate) fn load_progress(core: &Core, directory: &Directory) {
     let stored = match directory.files.read_scrub_file() {
         Ok(None) => Ok(ScrubProgress::never(core.wall_time())),
         Ok(Some(bytes)) => ScrubProgress::decode(&bytes).ok_or_else(|| "its file is corrupt".to_owned()),
@@ -38,11 +38,11 @@ pub(crate) fn load_progress(core: &Core, directory: &Directory) -> ScrubProgress
         ScrubProgress::never(core.wall_time())
     });
     core.scrubber.progress.lock().insert(directory.id, progress);
-    progress
 }
 
 /// Runs scrub passes over a log directory until the broker stops or the directory fails.
-pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>, mut progress: ScrubProgress) {
+pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>) {
+    let Some(mut progress) = core.scrubber.progress.lock().get(&directory.id).copied() else { return };
     let started = Instant::now();
     while !directory.is_offline() {
         let settings = core.scrubber.settings();

@@ -29,10 +29,10 @@ pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Off
 pub(crate) struct AbsentReplicas {
     /// Replicas that are lost although their log directory is online. Either their previously flushed files are
     /// missing, or their topic id cannot be read.
-    pub gone: BTreeSet<TopicPartition>,
+    pub gone: Mutex<BTreeSet<TopicPartition>>,
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
-    pub incomplete: BTreeSet<TopicPartition>,
+    pub incomplete: Mutex<BTreeSet<TopicPartition>>,
     /// Replicas that were missing at startup while a log directory was offline, and for which the metadata names no
     /// directory. They are assumed to be in the offline directory.
     pub directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,

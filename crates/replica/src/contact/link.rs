@@ -39,6 +39,10 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// flush in it failed.
     fn directory_offline(&self, directory: DirectoryId);
 
+    /// Withdraws the report that this log directory is offline. The next registration must list it as online, even if
+    /// it fails again before, so that the broker gets a new epoch.
+    fn directory_resumed(&self, _directory: DirectoryId) {}
+
     /// Reports the log directory of a replica. `actual` is the directory that holds the replica, or would hold it if
     /// the directory had not failed. `recorded` is the directory in the metadata, or `DirectoryId::ZERO` if none is
     /// assigned yet. If the two differ, the implementation must tell the controller (KIP-858), even if `actual` has

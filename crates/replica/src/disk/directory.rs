@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -37,7 +37,7 @@ pub(crate) trait DirectoryOwner: Sized {
     fn directory_failed(&self, directory: Arc<Directory<Self>>);
 }
 
-/// One log directory of the broker. It is online until a write or a flush in it fails.
+/// One log directory of the broker. It is online until a write or a flush in it fails, or its disk hangs.
 pub(crate) struct Directory<O: DirectoryOwner> {
     pub id: DirectoryId,
     pub path: PathBuf,
@@ -54,6 +54,10 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// True while this directory's disk hangs and a `disk-probe` thread tests another disk, to find out whether only
     /// this disk is affected.
     pub is_compared: AtomicBool,
+    /// Whether the directory is offline only because its disk hung, and nobody has begun to open it again.
+    pub is_paused: AtomicBool,
+    /// The directory that has replaced this one after a pause. An offline `Directory` never goes online again.
+    pub successor: OnceLock<Arc<Directory<O>>>,
     pub generation: Generation,
     /// Whether the next checkpoint has to cover all replicas, because the checkpoint files may have missing or stale
     /// entries.
@@ -95,6 +99,8 @@ impl<O: DirectoryOwner> Directory<O> {
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_stall_timeout),
             is_compared: AtomicBool::new(false),
+            is_paused: AtomicBool::new(false),
+            successor: OnceLock::new(),
             generation: Generation::new(generation),
             needs_full_checkpoint: AtomicBool::new(true),
             unopened: Mutex::default(),
@@ -156,6 +162,12 @@ impl<O: DirectoryOwner> Directory<O> {
         space.map_or(true, |space| space.free >= self.space.reserve_of(space.total) + bytes)
     }
 
+    /// Whether `bytes` more would bring the disk close to its reserve. Frees no space. Blocks on the disk.
+    pub fn is_short_of(&self, bytes: u64) -> bool {
+        let space = self.files.file_system().space(&self.path);
+        self.is_full() || space.is_ok_and(|space| space.free < 2 * self.space.reserve_of(space.total) + bytes)
+    }
+
     /// Whether the last disk space check found too little space for clients' writes.
     pub fn is_full(&self) -> bool {
         self.space.last_level() < SpaceLevel::Sufficient
@@ -211,7 +223,7 @@ impl<O: DirectoryOwner> Directory<O> {
         let make_space = || {
             !self.is_offline()
                 && (self.kept.make_space(&self.files, &self.retired, permit)
-                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_dispensable()))
+                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_redundant))
         };
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_space)
     }
@@ -249,14 +261,16 @@ impl<O: DirectoryOwner> Directory<O> {
         bound.max(MIN_FLUSHED_TOGETHER)
     }
 
-    /// Handles an error of a log operation. Takes the directory offline, unless the disk is full or too many files are
-    /// open.
+    /// Handles an error of a log operation. Takes the directory offline, unless the disk is full, too many files are
+    /// open, or only a read has failed.
     pub fn log_failed(self: &Arc<Self>, owner: &O, error: &LogError) {
         if error.is_out_of_files() {
             self.out_of_files(owner, error);
         } else if error.is_out_of_space() {
             tracing::debug!(directory = %self.path.display(), "postponed until the disk has space: {error}");
             self.out_of_space();
+        } else if matches!(error, LogError::Storage(error) if error.is_unreadable()) {
+            tracing::warn!(directory = %self.path.display(), "postponed until the file is repaired: {error}");
         } else {
             self.fail(owner, error);
         }
@@ -300,6 +314,19 @@ impl<O: DirectoryOwner> Directory<O> {
             directory = %self.path.display(),
             "the log directory is offline until the broker restarts: {reason}"
         );
+        self.abandon(owner);
+    }
+
+    /// Takes the directory offline until its pending calls have returned. `startup::resuming` then opens it again.
+    pub fn pause(self: &Arc<Self>, owner: &O, reason: &str) {
+        if !self.offline.swap(true, Ordering::AcqRel) {
+            tracing::error!(directory = %self.path.display(), "the log directory is offline until its disk responds: {reason}");
+            self.abandon(owner);
+            self.is_paused.store(true, Ordering::Release);
+        }
+    }
+
+    fn abandon(self: &Arc<Self>, owner: &O) {
         if let Some(threads) = self.io_threads() {
             threads.abandon();
         }

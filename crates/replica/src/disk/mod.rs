@@ -1,5 +1,6 @@
 //! The parts of a log directory that do not depend on replicas.
 
+pub(crate) mod directories;
 pub(crate) mod directory;
 pub(crate) mod flush_queue;
 pub(crate) mod generation;

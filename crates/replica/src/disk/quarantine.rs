@@ -17,14 +17,13 @@ pub(crate) struct Entry {
     pub last_batch: Option<(Offset, LeaderEpoch)>,
     /// Whether all the entry's records are verified to exist elsewhere.
     pub is_redundant: bool,
+    /// The base offset from which the segments are compared with the leader's log if the disk is short of space.
+    pub trim_from: Offset,
+    /// The earliest time of that comparison.
+    pub trim_at: MonotonicTime,
 }
 
 impl Entry {
-    /// Whether the entry may be deleted on a full disk. Replaced segments must not keep their replacement from fitting.
-    pub fn is_dispensable(&self) -> bool {
-        self.is_redundant || self.awaits_replacement()
-    }
-
     /// Whether these are the old segments of a replica whose new copy is not complete yet.
     pub fn awaits_replacement(&self) -> bool {
         self.files.kind == QuarantineKind::Replaced && self.last_batch.is_none()
@@ -73,9 +72,15 @@ impl Quarantine {
     }
 
     fn insert(&self, files: &LogDirectory, quarantined: Quarantined) {
-        let listed = files.file_system().list(&files.quarantine_path(&quarantined));
-        let bytes = listed.iter().flatten().map(|file| file.length).sum();
-        self.0.lock().push(Entry { files: quarantined, bytes, last_batch: None, is_redundant: false });
+        let bytes = size_of_entry(files, &quarantined);
+        self.0.lock().push(Entry {
+            files: quarantined,
+            bytes,
+            last_batch: None,
+            is_redundant: false,
+            trim_from: 0,
+            trim_at: MonotonicTime::default(),
+        });
     }
 
     pub fn entries(&self) -> Vec<Entry> {
@@ -97,6 +102,11 @@ impl Quarantine {
         retired.add(path, MonotonicTime::default());
         true
     }
+}
+
+pub(crate) fn size_of_entry(files: &LogDirectory, quarantined: &Quarantined) -> u64 {
+    let listed = files.file_system().list(&files.quarantine_path(quarantined));
+    listed.iter().flatten().map(|file| file.length).sum()
 }
 
 pub(crate) fn reason(kind: QuarantineKind) -> &'static str {

@@ -9,7 +9,7 @@ use crate::disk::writes::{DiskWrites, PendingWrite};
 /// After a stall, a disk has to work normally for a probation period before it is trusted again. This caps that period.
 const MAX_PROBATION: Duration = Duration::from_secs(30);
 /// A disk counts as hung after this multiple of the stall timeout, and its directory may then be taken offline. The
-/// timeout is longer because a directory stays offline until a restart, whereas a stall only fences the broker.
+/// timeout is longer because an offline directory needs a log recovery, whereas a stall only fences the broker.
 const HUNG_FACTOR: u32 = 5;
 
 /// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when

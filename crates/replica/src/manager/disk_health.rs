@@ -49,7 +49,7 @@ impl ReplicaManager {
         let stalled = directories.filter(|directory| directory.disk.is_stalled(now, &directory.path));
         let stalled = stalled.count() > 0;
         self.fail_waiters_of_stuck_writes();
-        self.fail_hung_directories(now);
+        self.pause_hung_directories(now);
         stalled
     }
 
@@ -79,7 +79,7 @@ impl ReplicaManager {
 
     /// Takes a directory offline if its disk hangs while another directory's disk works. If all disks hang, the cause
     /// is probably the host, so no directory is taken offline.
-    fn fail_hung_directories(&self, now: MonotonicTime) {
+    fn pause_hung_directories(&self, now: MonotonicTime) {
         let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());
         for hung in online().filter(|directory| directory.is_hung(now)) {
             let Some(other) = online().find(|it| !it.disk.is_unresponsive() && !it.is_hung(now)) else { return };
@@ -89,7 +89,7 @@ impl ReplicaManager {
             let core = Arc::clone(&self.inner.core);
             let directories = [hung, other].map(Arc::clone);
             let thread = std::thread::Builder::new().name("disk-probe".to_owned());
-            if let Err(error) = thread.spawn(move || fail_if_other_works(&core, &directories)) {
+            if let Err(error) = thread.spawn(move || pause_if_other_works(&core, &directories)) {
                 tracing::warn!(directory = %hung.path.display(), "cannot check the other disks while this one hangs: {error}");
                 hung.is_compared.store(false, Ordering::Release);
             }
@@ -99,13 +99,13 @@ impl ReplicaManager {
 
 /// Takes the `hung` directory offline if a synced test write to the `other` directory completes in time. The write
 /// proves that `other` works: while idle, it would look healthy even if it were on the same hung disk.
-fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
+fn pause_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     let began = core.now();
     let generation = other.generation.stored();
     other.advance_generation(core);
     let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_stall_timeout;
     if works && hung.is_hung(core.now()) {
-        hung.fail(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
+        hung.pause(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
     }
     hung.is_compared.store(false, Ordering::Release);
 }

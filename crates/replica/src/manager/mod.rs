@@ -33,9 +33,10 @@ use crate::bookkeeping::shared::SharedPartitions;
 use crate::disk::log_memory::LogMemory;
 use crate::moves::Moves;
 use crate::partition::Partition;
-use crate::partition::core::{Core, Directory, FetchStream};
+use crate::partition::core::{Core, Directories, Directory, FetchStream};
 use crate::repair::RepairIo;
 use crate::requests::unavailable::ReplicaUnavailable;
+use crate::startup::replicas::FoundReplicas;
 use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
@@ -58,7 +59,7 @@ pub struct ReplicaManager {
 
 pub(crate) struct Replicas {
     pub core: Arc<Core>,
-    pub directories: Arc<[Arc<Directory>]>,
+    pub directories: Arc<Directories>,
     /// Log directories that could not be opened.
     pub unusable: Vec<PathBuf>,
     pub partitions: RwLock<PartitionMap>,
@@ -66,6 +67,8 @@ pub(crate) struct Replicas {
     /// metadata allows it.
     pub corrupt: Mutex<BTreeMap<TopicIdPartition, CorruptReplica>>,
     pub absent: AbsentReplicas,
+    /// Log directories that were opened again after a pause, and wait for a new registration.
+    pub reopened: Mutex<Vec<FoundReplicas>>,
     /// Replicas that move between the log directories.
     pub moves: Arc<Moves>,
     /// Replicas that could not be created because the disk was full or too many files were open.
@@ -95,6 +98,11 @@ pub(crate) struct Replicas {
 pub(crate) trait Drivers: Send + Sync {
     /// Starts the threads, and the tasks for ISR changes and for object storage.
     fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    /// Starts the threads of one log directory.
+    fn start_directory(&self, _: &Arc<Replicas>, _: &Arc<Directory>) -> std::io::Result<()> {
         Ok(())
     }
 
@@ -131,6 +139,8 @@ pub(crate) struct PublishState {
     /// Whether the log directories have been checked for missing and stray replicas since this broker registered.
     pub disks_inspected: bool,
     pub was_ever_registered: bool,
+    /// The broker epoch in which a log directory has resumed, until the disks are inspected. No image is applied in it.
+    pub resumed_in: Option<BrokerEpoch>,
     /// The newest image, if it was not applied because it lacks this broker's registration.
     pub held_back: Option<Arc<MetadataImage>>,
     pub shared: SharedPartitions,

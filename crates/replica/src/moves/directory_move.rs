@@ -6,8 +6,8 @@ use raftsman_types::{DirectoryId, MonotonicTime};
 
 use crate::disk::MAX_COLD_READS;
 use crate::disk::recorded_directory;
-use crate::moves::Moves;
-use crate::partition::core::{Core, Directory};
+use crate::moves::{Moves, ReplacedLog};
+use crate::partition::core::{Core, Directories, Directory};
 use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
@@ -64,6 +64,10 @@ impl DirectoryMove {
         DirectoryMove { replica, copy, to, stage: MoveStage::Comparing, version: None, unflushed_bytes: 0 }
     }
 
+    pub fn replica(&self) -> &Arc<Partition> {
+        &self.replica
+    }
+
     pub fn copy(&self) -> &Arc<Partition> {
         &self.copy
     }
@@ -73,13 +77,13 @@ impl DirectoryMove {
         matches!(self.stage, MoveStage::TakenOver { .. })
     }
 
-    pub fn step(&mut self, moves: &Moves, core: &Core, directories: &Arc<[Arc<Directory>]>) -> MoveProgress {
+    pub fn step(&mut self, moves: &Moves, core: &Core, directories: &Arc<Directories>) -> MoveProgress {
         let wait = match std::mem::replace(&mut self.stage, MoveStage::Comparing) {
             MoveStage::Comparing => self.compare(),
             MoveStage::Copying => self.copy_some(core).and_then(|wait| self.maybe_begin_takeover(moves, core, wait)),
             MoveStage::TakingOver => self.take_over(moves, core, directories),
             MoveStage::TakenOver { old, from } => {
-                if self.finish(core, &old, &from) {
+                if self.finish(moves, core, &old, &from) {
                     return MoveProgress::Over;
                 }
                 self.stage = MoveStage::TakenOver { old, from };
@@ -199,12 +203,7 @@ impl DirectoryMove {
 
     /// Replaces the replica's log with the future replica. The partition's acks are held back during the final flush of
     /// the future replica. To keep that flush short, an earlier flush syncs most of the data.
-    fn take_over(
-        &mut self,
-        moves: &Moves,
-        core: &Core,
-        directories: &Arc<[Arc<Directory>]>,
-    ) -> Result<Duration, CopyError> {
+    fn take_over(&mut self, moves: &Moves, core: &Core, directories: &Arc<Directories>) -> Result<Duration, CopyError> {
         let Some(version) = self.version else { return Ok(Duration::ZERO) };
         self.flush()?;
         self.copy_some(core)?;
@@ -225,14 +224,19 @@ impl DirectoryMove {
 
     /// Completes a move after the future replica's directory was renamed to replace the old log. Makes that rename
     /// durable, and then deletes the old log. Returns false if the caller has to retry.
-    fn finish(&self, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
+    fn finish(&self, moves: &Moves, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
         let to = self.replica.directory();
         match to.files.sync_names() {
             Err(error) if error.is_out_of_files() => {
                 to.out_of_files(core, &error);
                 return false;
             }
-            Err(error) => to.fail(core, &error),
+            Err(error) => {
+                to.fail(core, &error);
+                let replaced =
+                    ReplacedLog { at: self.replica.at, path: old.to_owned(), from: Arc::clone(from), to: to.id };
+                moves.state.lock().replaced.push(replaced);
+            }
             Ok(()) => {
                 tracing::info!(
                     partition = %self.replica.name(),

@@ -8,6 +8,7 @@
 pub(crate) mod directory_move;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartitio
 
 use crate::disk::recorded_directory;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
-use crate::partition::core::{Core, Directory};
+use crate::partition::core::{Core, Directories, Directory};
 use crate::partition::{CopyError, Partition};
 
 /// The most log directory choices (AlterReplicaLogDirs) that are remembered for replicas not yet on this broker.
@@ -30,16 +31,27 @@ pub(crate) struct Moves {
     wake: Condvar,
 }
 
+/// The old log of a replica whose new directory went offline in the last step of its move.
+pub(crate) struct ReplacedLog {
+    pub at: TopicIdPartition,
+    pub path: PathBuf,
+    pub from: Arc<Directory>,
+    to: DirectoryId,
+}
+
 #[derive(Default)]
 struct MovesState {
     /// The future replicas: those of running moves, and leftover ones that were found at startup.
     copies: Vec<Arc<Partition>>,
+    /// The replica and the future replica of each move that is not over.
+    running: Vec<[Arc<Partition>; 2]>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,
     /// The target log directory of each move that is almost complete, as reported to the controller.
     announced: BTreeMap<TopicIdPartition, DirectoryId>,
     /// The directories chosen for replicas that are not on this broker yet.
     chosen: BTreeMap<TopicPartition, DirectoryId>,
+    replaced: Vec<ReplacedLog>,
     stop: bool,
 }
 
@@ -53,6 +65,22 @@ impl Moves {
         self.state.lock().copies.clone()
     }
 
+    /// Returns the future replicas that belong to no running move.
+    pub fn leftover_copies(&self) -> Vec<Arc<Partition>> {
+        let state = self.state.lock();
+        let is_left = |copy: &&Arc<Partition>| !state.running.iter().any(|[_, used]| Arc::ptr_eq(used, copy));
+        state.copies.iter().filter(is_left).cloned().collect()
+    }
+
+    /// Whether a replica is moving from or to this directory.
+    pub fn uses(&self, directory: &Arc<Directory>) -> bool {
+        self.state.lock().running.iter().flatten().any(|replica| Arc::ptr_eq(replica.directory(), directory))
+    }
+
+    pub fn take_replaced(&self, to: DirectoryId) -> Vec<ReplacedLog> {
+        self.state.lock().replaced.extract_if(.., |replaced| replaced.to == to).collect()
+    }
+
     pub fn copy_of(&self, at: TopicIdPartition) -> Option<Arc<Partition>> {
         self.state.lock().copies.iter().find(|copy| copy.at == at).cloned()
     }
@@ -62,6 +90,7 @@ impl Moves {
         if !state.copies.iter().any(|copy| Arc::ptr_eq(copy, begun.copy())) {
             state.copies.push(Arc::clone(begun.copy()));
         }
+        state.running.push([begun.replica(), begun.copy()].map(Arc::clone));
         state.waiting.push((now, begun));
         drop(state);
         self.wake.notify_one();
@@ -118,7 +147,8 @@ impl Moves {
     }
 
     /// Deletes the old files of replicas that have just moved. Call it after the mover threads have exited.
-    pub fn finish(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
+    pub fn finish(&self, core: &Core, directories: &Arc<Directories>) {
+        self.state.lock().running.clear();
         let left = std::mem::take(&mut self.state.lock().waiting);
         for (_, mut moved) in left.into_iter().filter(|(_, left)| left.has_taken_over()) {
             moved.step(self, core, directories);
@@ -134,14 +164,14 @@ impl Moves {
     }
 
     /// Takes one step of a move.
-    pub fn step(&self, mut taken: DirectoryMove, core: &Core, directories: &Arc<[Arc<Directory>]>) {
+    pub fn step(&self, mut taken: DirectoryMove, core: &Core, directories: &Arc<Directories>) {
         match taken.step(self, core, directories) {
             MoveProgress::Next(due) => {
                 self.state.lock().waiting.push((due, taken));
                 // Wake a mover thread, because the sleeping threads may not be due to wake up until after `due`.
                 self.wake.notify_one();
             }
-            MoveProgress::Over => {}
+            MoveProgress::Over => self.state.lock().running.retain(|[_, copy]| !Arc::ptr_eq(copy, taken.copy())),
         }
     }
 
@@ -194,7 +224,7 @@ impl Moves {
     }
 
     /// The loop of a mover thread: runs the steps of moves between log directories as they become due, until shutdown.
-    pub fn drive(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
+    pub fn drive(&self, core: &Core, directories: &Arc<Directories>) {
         while let Some(due) = self.wait_for_due(core) {
             self.step(due, core, directories);
         }

@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use crate::partition::core::Directory;
+use crate::partition::core::{Directories, Directory};
 
 /// The log directory that a replica is in. Every request needs this value, so reading it takes no lock. For a replica
 /// that has never moved, a read is a single atomic load.
@@ -11,7 +11,7 @@ pub(super) struct ReplicaDirectory {
 }
 
 struct MovedDirectory {
-    directories: Arc<[Arc<Directory>]>,
+    directories: Arc<Directories>,
     current: AtomicUsize,
 }
 
@@ -24,17 +24,18 @@ impl ReplicaDirectory {
     pub fn get(&self) -> &Arc<Directory> {
         match self.moved.get() {
             None => &self.first,
-            Some(moved) => &moved.directories[moved.current.load(Ordering::Acquire)],
+            Some(moved) => moved.directories.by_handle(moved.current.load(Ordering::Acquire)),
         }
     }
 
     /// Records that the replica is now in `directories[index]`. `directories` must always be the
     /// broker's complete list of log directories.
-    pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
+    pub fn move_to(&self, directories: &Arc<Directories>, index: usize) {
         self.get().replicas.fetch_sub(1, Ordering::Relaxed);
         directories[index].replicas.fetch_add(1, Ordering::Relaxed);
-        let moved = || MovedDirectory { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
-        self.moved.get_or_init(moved).current.store(index, Ordering::Release);
+        let handle = directories.handle_of(index);
+        let moved = || MovedDirectory { directories: Arc::clone(directories), current: AtomicUsize::new(handle) };
+        self.moved.get_or_init(moved).current.store(handle, Ordering::Release);
     }
 }
 

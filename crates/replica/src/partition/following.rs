@@ -370,11 +370,16 @@ impl Partition {
                 self.directory().out_of_space();
                 return smallvec![FollowerEvent::DiskFull];
             }
+            // The log is unchanged, and the truncation is retried in the same way until the segment is repaired.
+            Err(raftsman_log::LogError::Storage(error)) if error.is_unreadable() => {
+                self.on_read_error(&error.into());
+                return smallvec![FollowerEvent::AppendRejected];
+            }
             Err(error) => {
                 self.directory().fail(&self.core, &error);
                 return Events::new();
             }
-            Ok(()) => {}
+            Ok(()) => self.report_corrupt_segments(&state.log),
         }
         state.cuts += 1;
         let log = state.position();

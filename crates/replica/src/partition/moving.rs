@@ -12,7 +12,7 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::leading::producers_for;
 use super::{Availability, Partition, ReplicaState};
-use crate::partition::core::Directory;
+use crate::partition::core::Directories;
 use crate::settings::TopicSettings;
 
 /// At the end of a move between log directories, the replica's reported flushed offset is frozen so that the copy can
@@ -202,7 +202,7 @@ impl Partition {
         self: &Arc<Self>,
         copy: &Arc<Partition>,
         version: LogVersion,
-        (directories, index): (&Arc<[Arc<Directory>]>, usize),
+        (directories, index): (&Arc<Directories>, usize),
     ) -> Result<Option<PathBuf>, CopyError> {
         let old_path = self.path();
         let target = copy.directory();

@@ -18,6 +18,14 @@ impl Partition {
         }
     }
 
+    /// Schedules the repair of the segments that this replica's log knows to be corrupt.
+    pub fn report_corrupt_segments(&self, log: &Log) {
+        for base_offset in log.corrupt_segments() {
+            let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
+            self.report_corruption(base_offset, &cause);
+        }
+    }
+
     /// Reports a segment as corrupt after a failed read, and returns the error for the client.
     pub(super) fn on_corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
         self.report_corruption(base_offset, &error.to_string());
@@ -84,6 +92,7 @@ impl Partition {
             return Ok(false);
         }
         state.swaps += 1;
+        self.report_corrupt_segments(&state.log);
         state.readers.wake();
         drop(state);
         self.queue_flush();

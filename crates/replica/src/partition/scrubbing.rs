@@ -157,7 +157,7 @@ impl Partition {
         let rebuilt = rebuild(&mut state);
         drop(state);
         let files = rebuilt.map_err(|error| match &error {
-            ReadError::Storage(error) => self.on_scrub_error(error, next),
+            ReadError::Storage(error) if error.unreadable_segment().is_none() => self.on_scrub_error(error, next),
             _ => {
                 self.on_read_error(&error);
                 ScrubError::Corrupt { cause: error.to_string(), next }
@@ -171,7 +171,7 @@ impl Partition {
     }
 
     /// Records an I/O error that the scrubber encountered, but leaves the log directory online. The scrubber reads data
-    /// that clients may never read. If its errors took the directory offline, one such bad sector would do so again
+    /// that clients may never read. If its errors took the directory offline, one such file would do so again
     /// after every restart.
     fn on_scrub_error(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {

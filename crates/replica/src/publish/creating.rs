@@ -49,7 +49,7 @@ impl ReplicaManager {
         // write them into the new replica.
         let opened = match directory.files.journal().forget(at, Offset::MAX) {
             Ok(()) => {
-                let is_found = self.inner.absent.incomplete.contains(&name);
+                let is_found = self.inner.absent.incomplete.lock().contains(&name);
                 let recovery_point = directory.unopened.lock().get(&name).copied().filter(|_| is_found).unwrap_or(0);
                 let flushed_offset = left.map_or(Some(recovery_point), |copy| self.inner.adopt_copy(&copy, &path))?;
                 Log::open(fs, path, at.topic_id, settings.log.clone(), false, flushed_offset, core.wall_time())
@@ -162,7 +162,8 @@ impl ReplicaManager {
             let path = directory.files.partition_path(&name.topic, name.partition);
             !directory.is_offline() && directory.files.file_system().exists(&path).unwrap_or(false)
         };
-        self.inner.absent.incomplete.get(name).and_then(|_| self.inner.directories.iter().find(holds)).cloned()
+        let is_incomplete = self.inner.absent.incomplete.lock().contains(name);
+        self.inner.directories.iter().filter(|_| is_incomplete).find(holds).cloned()
     }
 
     /// Chooses the log directory for a new replica. Prefers the directory that an administrator has chosen, then the

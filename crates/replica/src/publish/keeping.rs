@@ -177,7 +177,7 @@ impl ReplicaManager {
                 return;
             }
             Ok(_) => "some of its segments are missing".to_owned(),
-            Err(LogError::Storage(error)) => return directory.fail(core, &error),
+            Err(LogError::Storage(error)) if !error.is_unreadable() => return directory.fail(core, &error),
             Err(error) => error.to_string(),
         };
         tracing::error!(partition = %name, "the kept replica is corrupt and will be copied from its leader: {corruption}");

@@ -49,7 +49,8 @@ impl ReplicaManager {
         image: &Arc<MetadataImage>,
     ) {
         let core = &self.inner.core;
-        match (CurrentImage::new(image, &core.config, core.broker_epoch()), delta) {
+        let current = CurrentImage::new(image, &core.config, core.broker_epoch());
+        match (current.filter(|_| publishing.resumed_in != Some(core.broker_epoch())), delta) {
             (Some(current), Some(delta)) => self.apply(publishing, delta, &current),
             (Some(current), None) => self.apply(publishing, &MetadataDelta::between(&core.image(), image), &current),
             (None, _) => {
@@ -61,7 +62,7 @@ impl ReplicaManager {
 
     /// Invalidates the metadata image that was applied under this broker's previous registration, and makes all
     /// replicas stop leading and following.
-    fn end_registration(&self) {
+    pub(crate) fn end_registration(&self) {
         if self.inner.core.invalidate_image() {
             self.inner.replicas().iter().for_each(|replica| replica.resign());
         }
@@ -145,12 +146,18 @@ impl ReplicaManager {
             publishing.disks_inspected = true;
             let at_start = !std::mem::replace(&mut publishing.was_ever_registered, true);
             let me = self.inner.core.me();
-            if at_start {
+            let has_resumed = publishing.resumed_in.take().is_some();
+            if has_resumed {
+                self.reconfigure_all(image);
+            }
+            if at_start || has_resumed {
                 self.begin_generations(image);
                 self.resolve_copies(image);
+            }
+            if at_start {
                 self.inner.awaited.begin(publishing.shared.with(me), image, me);
             }
-            self.find_absent(image, at_start);
+            self.find_absent(image, at_start, has_resumed);
             self.remove_strays(image);
             self.compare_kept(None, image);
         }

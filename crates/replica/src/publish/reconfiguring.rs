@@ -64,6 +64,14 @@ impl ReplicaManager {
         }
     }
 
+    /// Applies the current settings to all log directories and replicas.
+    pub(super) fn reconfigure_all(&self, image: &CurrentImage) {
+        self.reconfigure_broker_or_topic(&ConfigResource::cluster(), &[], image);
+        for replica in self.inner.replicas().iter().filter(|replica| image.partition(replica.at).is_some()) {
+            replica.set_settings(&image.settings(replica.at.topic_id, &self.inner.core.config));
+        }
+    }
+
     /// Handles the `changed` settings of a topic or broker. Applies broker-wide settings such as throttles and cordons
     /// directly, and returns the replicas whose own settings may have changed.
     fn reconfigure_broker_or_topic(

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset, StableSort};
 
 use super::peers::{PAGE_BYTES, Peer};
 use crate::ReplicaManager;
-use crate::corruption::{Obstacle, SegmentKey};
+use crate::corruption::{Obstacle, SegmentKey, fails_widely};
 use crate::partition::Partition;
 
 /// How many attempts, or about five minutes, a leader waits for an intact successor before it uses batches that were
@@ -148,8 +148,8 @@ impl Attempt<'_> {
         let directory = partition.directory();
         let repairs = core.findings.repairs_within_day(directory.id, core.now());
         let setting = node::LOG_REPAIR_MAX_SEGMENTS_PER_DAY;
-        let is_worn = setting.value_in(&core.config.file).is_some_and(|limit| repairs >= limit.unsigned_abs() as usize)
-            && state.isr.iter().any(|id| *id != core.me());
+        let is_worn =
+            fails_widely(repairs, setting.value_in(&core.config.file), state.isr.iter().any(|id| *id != core.me()));
         if is_worn {
             let name = setting.name();
             let reason =
@@ -234,6 +234,8 @@ impl Attempt<'_> {
     /// Skips the offsets that neither a replica nor object storage could provide, and returns them. Fails if a source
     /// was unavailable, or if the operator has not allowed these offsets to be skipped.
     async fn give_up(&mut self, target: &Target, sources: Sources) -> Result<Vec<Range<Offset>>, Obstacle> {
+        // A read error may pass, so the next attempt reads the segment again.
+        self.repair.take_if(|repair| repair.lock().has_read_errors());
         if let Some(reason) = sources.unavailable {
             return Err(Obstacle::Waiting(reason));
         }
@@ -304,8 +306,8 @@ impl Attempt<'_> {
         if is_offline || !may_be_race {
             directory.log_failed(core, error);
         } else if matches!(error, LogError::Storage(error) if error.is_corruption()) {
-            // The repair itself ran into corruption. Count that as one more repair in this log directory, because a
-            // directory with too many repairs in a day is taken offline.
+            // The repair itself ran into corruption or a read error. Count that as one more repair in this log
+            // directory, because a directory with too many repairs in a day is taken offline.
             core.findings.record_repair(directory.id, core.now());
             if let Some(state) = core.image().partition(partition.at) {
                 self.fail_worn_directory(partition, state);
@@ -339,6 +341,7 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
     // or a corrupt page in memory, so rebuild the indexes.
     match partition.rebuild_segment_indexes(base_offset) {
         Some(Err(ReadError::Corrupt { .. })) => Ok(Some(repair)),
+        Some(Err(ReadError::Storage(error))) if error.unreadable_segment().is_some() => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) => Err(error.into()),
         _ => {
             tracing::warn!(partition = %partition.name(), "the batches of the segment at offset {base_offset} are intact, and are left as they are");

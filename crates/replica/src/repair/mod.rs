@@ -3,7 +3,7 @@
 //! A failed read, a compaction or the scrubber reports a corrupt segment to the `corruption` module. An [`attempt`]
 //! scans the segment, and fetches the missing offsets from other replicas ([`peers`]) or from object storage. The old
 //! segment is replaced only when the new one is complete and verified. [`quarantine`] deletes quarantined files when
-//! they expire. [`objects`] repairs tiered storage.
+//! they expire, and [`trimming`] when the disk needs their space. [`objects`] repairs tiered storage.
 
 mod attempt;
 mod io;
@@ -11,6 +11,7 @@ mod objects;
 mod peers;
 mod quarantine;
 mod recopy;
+mod trimming;
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;
@@ -56,6 +57,9 @@ async fn drive_segments(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn Repair
             review_at = core.now() + interval;
             let reviewer = manager.clone();
             manager.blocking(move || reviewer.review_quarantine()).await;
+            if manager.trim_quarantine().await {
+                review_at = core.now();
+            }
         }
         drop(manager);
         let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(interval.map(|_| review_at));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::last_salvageable_batch;
 use raftsman_settings::node;
-use raftsman_types::{LeaderEpoch, TopicIdPartition, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 use crate::ReplicaManager;
 use crate::corruption::QuarantineEntry;
@@ -61,6 +61,8 @@ impl ReplicaManager {
             if is_replica && entry.last_batch.is_none() && !is_needed {
                 match last_salvageable_batch(&**fs, &path) {
                     Ok(last) => entry.last_batch = last.or(Some((-1, LeaderEpoch::NONE))),
+                    // An end that cannot be read is never known to be redundant.
+                    Err(error) if error.is_unreadable() => entry.last_batch = Some((Offset::MAX, LeaderEpoch::NONE)),
                     Err(error) => tracing::debug!("cannot compare a quarantined replica with its copy: {error}"),
                 }
             }
@@ -80,7 +82,7 @@ impl ReplicaManager {
 
     /// Whether this broker is assigned the partition, but has no intact, in-sync replica yet. Also true if the broker
     /// has no current metadata and so cannot tell.
-    fn awaits_copy(&self, at: TopicIdPartition) -> bool {
+    pub(super) fn awaits_copy(&self, at: TopicIdPartition) -> bool {
         let core = &self.inner.core;
         let Some(image) = core.current_image() else { return true };
         let assigned = image.partition(at).filter(|state| state.has_replica(core.me()));

@@ -42,8 +42,9 @@ impl ReplicaManager {
     }
 
     /// Finds the replicas that `image` assigns to this broker but that are not on disk. Call it with the first image
-    /// after each registration. `at_start` is true for the first call in this process.
-    pub(crate) fn find_absent(&self, image: &MetadataImage, at_start: bool) {
+    /// after each registration. `at_start` is true for the first call in this process, and `has_resumed` for the first
+    /// call after a log directory has resumed.
+    pub(crate) fn find_absent(&self, image: &MetadataImage, at_start: bool, has_resumed: bool) {
         let absent = &self.inner.absent;
         let me = self.inner.core.me();
         let mut missing = MissingReplicas::default();
@@ -55,7 +56,7 @@ impl ReplicaManager {
         for at in self.assigned(image) {
             let Some((topic, state)) = image.topic(at.topic_id).zip(image.partition(at)) else { continue };
             let replica = self.inner.partitions.read().get(&at).cloned();
-            if let Some(replica) = replica.as_ref().filter(|_| at_start) {
+            if let Some(replica) = replica.as_ref().filter(|_| at_start || has_resumed) {
                 self.check_location(replica, state, &mut missing);
             }
             if replica.is_some() || self.inner.corrupt.lock().contains_key(&at) || self.is_kept(at) {
@@ -72,9 +73,13 @@ impl ReplicaManager {
             }
             let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
             let has_existed = image.is_undeleted(at);
-            if absent.incomplete.contains(&name) && !has_existed {
+            if absent.incomplete.lock().contains(&name) && !has_existed {
                 continue;
-            } else if has_existed || absent.gone.contains(&name) || is_taken(&name) || self.is_metadata_outdated() {
+            } else if has_existed
+                || absent.gone.lock().contains(&name)
+                || is_taken(&name)
+                || self.is_metadata_outdated()
+            {
                 // With outdated metadata, even a replica that looks new is treated as lost. This broker may have had
                 // the replica, and deleted it after a reassignment that the metadata does not show.
                 if is_counted_on || state.last_known_leader == Some(me) {
@@ -184,7 +189,8 @@ impl ReplicaManager {
         let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
         let recorded = recorded_directory(state, me).unwrap_or(DirectoryId::ZERO);
         let directories = &self.inner.directories;
-        let failed = directories.iter().find(|directory| directory.id == recorded).or_else(|| directories.first());
+        let failed =
+            directories.iter().find(|directory| directory.id == recorded).or_else(|| directories.iter().next());
         let Some(failed) = failed.filter(|directory| is_counted_on && directory.is_offline()) else { return };
         if failed.id == recorded || directories.iter().all(|directory| directory.is_offline()) {
             core.link.report_replica_directory(at, failed.id, DirectoryId::ZERO);

@@ -28,7 +28,7 @@ impl ReplicaManager {
     /// first image with this broker's registration.
     pub(crate) fn resolve_copies(&self, image: &CurrentImage) {
         self.resolve_duplicates(image);
-        for copy in self.inner.moves.copies() {
+        for copy in self.inner.moves.leftover_copies() {
             let replica = self.inner.partitions.read().get(&copy.at).cloned();
             let is_assigned = image.partition(copy.at).is_some_and(|state| state.has_replica(self.inner.core.me()));
             match (replica, is_assigned) {

@@ -7,6 +7,7 @@ pub(crate) mod opening;
 pub(crate) mod parallel_map;
 pub(crate) mod progress;
 pub(crate) mod replicas;
+mod resuming;
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use crate::bookkeeping::awaited::AwaitedReplicas;
 use crate::bookkeeping::record_times::RecordTimes;
 use crate::disk::log_memory::LogMemory;
 use crate::manager::{Drivers, Replicas};
-use crate::partition::core::Core;
+use crate::partition::core::{Core, Directories};
 use crate::{Clock, ControllerLink, OpenError, ReplicaConfig, ReplicaManager, SystemClock};
 
 impl ReplicaManager {
@@ -67,12 +68,13 @@ impl ReplicaManager {
         let manager = ReplicaManager {
             inner: Arc::new(Replicas {
                 core,
-                directories: opened.directories.into(),
+                directories: Directories::new(opened.directories),
+                reopened: Mutex::default(),
                 moves: Arc::default(),
                 unusable: opened.unusable,
                 absent: AbsentReplicas {
-                    gone: opened.gone,
-                    incomplete: opened.incomplete,
+                    gone: Mutex::new(opened.gone),
+                    incomplete: Mutex::new(opened.incomplete),
                     flushed_elsewhere: opened.flushed_elsewhere,
                     ..AbsentReplicas::default()
                 },
@@ -112,6 +114,7 @@ impl ReplicaManager {
         self.inner.moves.finish(&self.inner.core, &self.inner.directories);
         let clean = replicas::close(&self.inner);
         self.inner.partitions.write().clear();
+        self.inner.reopened.lock().clear();
         self.inner.core.incidents.log_all(self.inner.core.now());
         clean
     }

@@ -317,7 +317,7 @@ fn corruption_without_id(
     let config = LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() };
     let recovery_point = recovery_point.copied().unwrap_or(LogOpening::NO_RECOVERY_POINT);
     match Log::open(fs, replica.path.clone(), TopicId::ZERO, config, false, recovery_point, WallTime(0)) {
-        Err(LogError::Storage(error)) => Err(error.into()),
+        Err(LogError::Storage(error)) if !error.is_unreadable() => Err(error.into()),
         opened => Ok(opened.err()),
     }
 }

@@ -18,6 +18,7 @@ mod mirrors;
 mod moving_directories;
 mod open_files;
 mod opening;
+mod paused_disk;
 mod producers;
 mod repair;
 mod replication;

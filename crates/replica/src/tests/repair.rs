@@ -1,12 +1,13 @@
 //! Corrupt segments, their repair from other replicas, and the quarantine.
 
 use std::fs;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_log::dir::QuarantineKind;
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::{ConfigResource, MetadataRecord};
@@ -378,4 +379,60 @@ fn a_replica_without_its_oldest_files_is_repaired_in_place() {
     cluster.boot(2);
     await_repairs(&cluster, 2, 1);
     assert_eq!(read_from(&cluster, 2), values(0..=RECORDS));
+}
+
+/// Like `filled`, with the disk of `broker` in memory.
+fn filled_in_memory(brokers: i32, broker: i32) -> (Cluster, MemoryFs) {
+    let memory = MemoryFs::new();
+    let cluster = Cluster::on(brokers, 1, [(broker, Arc::new(memory.clone()) as _)].into(), |_| {});
+    set(&cluster, "internal.segment.bytes", "1100");
+    for offset in 0..=RECORDS {
+        cluster.produce(1, Acks::All, &[&value(offset)]).unwrap();
+    }
+    await_condition("all replicas have the records", || (1..=brokers).all(|id| cluster.state(id).high_watermark == 13));
+    (cluster, memory)
+}
+
+#[test]
+fn a_read_error_is_repaired_from_another_replica_or_passes_without_one() {
+    for brokers in [1, 2] {
+        let (cluster, memory) = filled_in_memory(brokers, 1);
+        cluster.manager(1).partition(AT).unwrap().sync_files();
+        memory.set_unreadable(&segment(&cluster, 1, 5), 300..301).unwrap();
+        assert!(
+            cluster.manager(1).partition(AT).unwrap().scrub_segment(5, &mut |_| ControlFlow::Continue(())).is_err()
+        );
+        if brokers == 1 {
+            await_status(&cluster, 1, |status| status.findings.iter().any(|finding| finding.is_unrecoverable));
+            assert_eq!(fetch_error(&cluster, 1, 5), FetchError::Corrupt);
+            memory.set_unreadable(&segment(&cluster, 1, 5), 0..0).unwrap();
+            assert_eq!(skip(&cluster, 1, 0..99), SkipOutcome::default());
+        }
+        await_status(&cluster, 1, |status| status.findings.is_empty());
+        assert_eq!(read_from(&cluster, 1), values(0..=RECORDS));
+        assert_eq!(cluster.controller.offline(), []);
+    }
+}
+
+#[test]
+fn a_full_disk_releases_exactly_the_quarantined_records_that_the_leader_has() {
+    let (cluster, memory) = filled_in_memory(2, 2);
+    let directory = &cluster.manager(2).inner.directories[0];
+    let replica = cluster.manager(2).partition(AT).unwrap();
+    let now = cluster.manager(2).wall_time();
+    let only_copy = BatchBuilder::new(Compression::None).append(0, None, Some(b"only"), &[]).build(13, LeaderEpoch(99));
+    let create = |path: &Path, _: &_| {
+        // `MemoryFs` has no hard links, so these are copies.
+        replica.with_open_log(|log| log.copy_tail(0, path, now)).unwrap().unwrap();
+        memory.open(&path.join(format!("{:020}.log", 12)), OpenMode::ReadWrite)?.write_all_at(&only_copy, BATCH_BYTES)
+    };
+    directory.quarantine.add(&directory.files, (AT, &replica.topic, QuarantineKind::Corrupt), now, create).unwrap();
+    cluster.produce(1, Acks::All, &["another history"]).unwrap();
+    // The free space is within the reserve, which is 5% of the volume.
+    memory.open(Path::new("/ballast"), OpenMode::Create).unwrap().preallocate(960 << 20).unwrap();
+    memory.set_capacity(Some(1000 << 20));
+    cluster.manager(2).core().findings.wake.notify_one();
+    let status = await_status(&cluster, 2, |status| status.quarantine[0].bytes <= only_copy.len() as u64);
+    let kept = raftsman_log::salvage(&memory, &status.quarantine[0].path, 0..99, 1 << 20).unwrap().unwrap();
+    assert_eq!(kept.batches, only_copy);
 }

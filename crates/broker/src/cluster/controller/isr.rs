@@ -44,6 +44,10 @@ impl ControllerLink for ControllerClient {
         self.report_peer(broker);
     }
 
+    fn directory_resumed(&self, directory: DirectoryId) {
+        self.broker_status().directory_resumed(directory);
+    }
+
     fn directory_offline(&self, directory: DirectoryId) {
         self.broker_status().directory_offline(directory);
     }

@@ -46,7 +46,7 @@ pub fn scanned(log: &mut Log, base_offset: Offset) -> SegmentRepair {
 }
 
 /// Completes `repair` with batches from `source`. Returns the number of bytes that were fetched.
-fn repair_from(log: &mut Log, mut repair: SegmentRepair, source: &Log) -> Result<usize, LogError> {
+pub fn repair_from(log: &mut Log, mut repair: SegmentRepair, source: &Log) -> Result<usize, LogError> {
     let mut fetched = 0;
     while let Some(range) = repair.missing().pop() {
         let copy = source.read_range(range, 1).expect("readable").expect("the source has the range");

@@ -283,8 +283,18 @@ pub(crate) fn open_with(
     link: &Arc<Link>,
     deletion_guard: Option<Arc<dyn DeletionGuard>>,
 ) -> SteppedReplicas {
+    open_on(|| Arc::new(fs.clone()), clock, link, deletion_guard)
+}
+
+/// Calls `fs` for the file system of each log directory.
+pub(crate) fn open_on(
+    fs: impl Fn() -> Arc<dyn FileSystem>,
+    clock: &Arc<TestClock>,
+    link: &Arc<Link>,
+    deletion_guard: Option<Arc<dyn DeletionGuard>>,
+) -> SteppedReplicas {
     let directory = |(path, id): (&str, DirectoryId)| {
-        let files = LogDirectory::open(Arc::new(fs.clone()), path).unwrap();
+        let files = LogDirectory::open(fs(), path).unwrap();
         if files.read_meta_properties().unwrap().is_none() {
             let (cluster_id, node_id) = (Some("test".to_owned()), BrokerId(1));
             let properties =

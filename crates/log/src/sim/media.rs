@@ -1,0 +1,49 @@
+//! Simulates bad sectors and pauses of the disk.
+
+use std::ops::Range;
+use std::path::Path;
+use std::{fmt, io};
+
+use rustix::io::Errno;
+
+use super::MemoryFs;
+use super::state::FileContent;
+
+pub(super) struct Pause {
+    pub(super) at: u64,
+    pub(super) meanwhile: Box<dyn FnOnce() + Send>,
+}
+
+impl fmt::Debug for Pause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "a pause at change {}", self.at)
+    }
+}
+
+impl MemoryFs {
+    /// Makes reads of these bytes fail with `EIO`, until the file is replaced or truncated. An empty range ends the
+    /// fault.
+    ///
+    /// # Errors
+    /// The file does not exist.
+    pub fn set_unreadable(&self, path: &Path, bytes: Range<u64>) -> io::Result<()> {
+        let mut state = self.state();
+        let id = state.find(path)?;
+        state.file_mut(id)?.unreadable = bytes;
+        Ok(())
+    }
+
+    /// Pauses the change or sync that follows `skip` others, and runs `meanwhile` before it takes effect. `meanwhile`
+    /// must not use this file system.
+    pub fn pause(&self, skip: u64, meanwhile: impl FnOnce() + Send + 'static) {
+        let mut state = self.state();
+        state.pause = Some(Pause { at: state.changes + skip, meanwhile: Box::new(meanwhile) });
+    }
+}
+
+impl FileContent {
+    pub(super) fn check_readable(&self, bytes: Range<u64>) -> io::Result<()> {
+        let overlaps = bytes.start.max(self.unreadable.start) < bytes.end.min(self.unreadable.end);
+        if overlaps { Err(Errno::IO.into()) } else { Ok(()) }
+    }
+}
