@@ -8,12 +8,12 @@ use super::{Group, Member};
 use crate::groups::state::footprint::{GROUP_BYTES, ITEM_BYTES, MEMBER_BYTES};
 use crate::runtime::{Budget, Budgets};
 
-/// The first nodes of the maps of a group that has had members.
+/// The first nodes of the maps of a group that has members.
 const MAPS_BYTES: usize = 4_000;
 
 impl Group {
     pub(crate) fn bytes(&self) -> usize {
-        let maps = if self.is_vacant() { 0 } else { MAPS_BYTES };
+        let maps = if self.members.is_empty() { 0 } else { MAPS_BYTES };
         let topics = self.subscribed_topics.as_ref().map_or(0, |topics| topics.len() * ITEM_BYTES);
         let protocol_type = self.protocol_type.as_ref().map_or(0, |name| name.len());
         GROUP_BYTES + self.id.len() + protocol_type + maps + topics + self.member_bytes

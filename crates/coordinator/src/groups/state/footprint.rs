@@ -58,5 +58,5 @@ pub(super) fn membership_bytes(record: &Record) -> usize {
         Record::Streams { .. } => 24 * value.len(),
         _ => 6 * value.len(),
     };
-    RECORD_BYTES + 2 * key.len() + value.len() + decoded
+    RECORD_BYTES + key.len() + value.len() + decoded
 }

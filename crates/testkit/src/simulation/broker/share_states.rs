@@ -6,7 +6,6 @@ use raftsman_broker::coordinator::RequestContext;
 use raftsman_broker::sim::{PendingRequest, SteppedShareStates, is_temporary};
 use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::share_state::{Reply, Request, ShareState};
-use raftsman_protocol::Str;
 use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, MonotonicTime};

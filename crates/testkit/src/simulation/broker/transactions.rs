@@ -10,7 +10,6 @@ use raftsman_coordinator::transactions::{
     Call, CallResult, Partition, Reply, Request, Transactions, TransactionsConfig,
 };
 use raftsman_metadata::MetadataImage;
-use raftsman_protocol::Str;
 use raftsman_replica::sim::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
