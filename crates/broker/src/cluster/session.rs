@@ -173,7 +173,7 @@ impl Session {
         }
     }
 
-    /// Runs blocking work, and meanwhile checks the disks as heartbeats do, so that a hung disk cannot block it forever.
+    /// Runs blocking work, and checks the disks as heartbeats do, so that a hung disk cannot block it forever.
     async fn watching_disks<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,

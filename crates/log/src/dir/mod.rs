@@ -118,11 +118,11 @@ impl LogDirectory {
     /// # Errors
     /// A call is still pending (see `IoThreads::is_drained`), a write or a sync has failed, or an I/O error.
     pub fn reopen(&self) -> Result<LogDirectory, DirectoryError> {
-        let refuse = |reason: &str| StorageError::new("reopen", &self.path, std::io::Error::other(reason));
+        let reject = |reason: &str| StorageError::new("reopen", &self.path, std::io::Error::other(reason));
         let drained = self.fs.io_threads().filter(|threads| threads.is_drained());
-        let (threads, fs) = drained.zip(self.fs.with_new_threads()).ok_or_else(|| refuse("it is in use"))?;
+        let (threads, fs) = drained.zip(self.fs.with_new_threads()).ok_or_else(|| reject("it is in use"))?;
         if let Some(failure) = threads.failure() {
-            return Err(refuse(&format!("a write or a flush has failed: {failure}")).into());
+            return Err(reject(&format!("a write or a flush has failed: {failure}")).into());
         }
         let reopened = LogDirectory::with_lock(fs, self.path.clone(), Arc::clone(&self.lock))?;
         // Only the old handles reliably report a write-back that failed during the pause.
@@ -133,7 +133,7 @@ impl LogDirectory {
                 synced => synced.sync_context(&self.path)?,
             }
         }
-        self.journal.abandon(refuse("the journal was abandoned"));
+        self.journal.abandon(reject("the journal was abandoned"));
         self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner).clear();
         Ok(reopened)
     }

@@ -23,7 +23,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn refusal() -> io::Error {
+fn rejection() -> io::Error {
     unreadable(io::Error::other("the disk cannot read some of the log's batches"))
 }
 
@@ -42,7 +42,7 @@ impl MaskedFile {
     /// Fails if any byte at or after `position` was masked.
     pub(crate) fn check_readable_from(&self, position: u64) -> io::Result<()> {
         let is_masked = lock(&self.bad_blocks).last().is_some_and(|block| position < block + BLOCK_BYTES);
-        if is_masked && position < self.length()? { Err(refusal()) } else { Ok(()) }
+        if is_masked && position < self.length()? { Err(rejection()) } else { Ok(()) }
     }
 
     /// Returns `None` if a part of the range is unreadable.
@@ -134,7 +134,7 @@ impl MaskedFs {
                 [".log", ".log.swap"].iter().any(|suffix| name.as_encoded_bytes().ends_with(suffix.as_bytes()))
             })
             && lock(&self.segments).values().any(|blocks| !lock(blocks).is_empty());
-        if is_protected { Err(refusal()) } else { Ok(()) }
+        if is_protected { Err(rejection()) } else { Ok(()) }
     }
 }
 

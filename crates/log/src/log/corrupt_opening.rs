@@ -10,6 +10,7 @@ use super::partition_files::{corruption_mark_path, has_snapshot, segment_lengths
 use super::recovery::Keeping;
 use super::replaced_segments::replaced_by;
 use super::{Log, LogOpening, OpeningWork, Recovery};
+use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
 use crate::fs::{FileSystem, MaskedFs, OpenMode};
 use crate::repair::{SegmentBytes, keep_truncated, written_end};
@@ -67,6 +68,10 @@ impl LogOpening {
     ) -> Result<(Log, Recovery), LogError> {
         match self.clone().open_corrupt(report, keeping, may_lose_end) {
             Err(LogError::Storage(error)) if error.unreadable_segment().is_some() => {
+                // Leader epochs that are rebuilt without the unreadable batches would be wrong.
+                if !may_lose_end && EpochFile::new(&self.directory).read(&*self.fs)?.is_none() {
+                    return Err(error.into());
+                }
                 tracing::error!("{error}; the segment is treated as corrupt");
                 let masked = Arc::new(MaskedFs::new(self.fs.clone(), may_lose_end));
                 let keeping = Keeping { masked: Some(&masked), ..keeping };

@@ -41,7 +41,15 @@ impl Log {
             let snapshot = read_snapshot(&self.storage, end)?;
             is_kafkas = snapshot.as_ref().map_or(is_kafkas, |snapshot| snapshot.seal.is_none());
             let is_trusted = match snapshot.and_then(|snapshot| snapshot.seal) {
-                Some(seal) => self.is_sealed_by(segment, seal)?,
+                Some(seal) => match self.is_sealed_by(segment, seal) {
+                    // The index matches its seal, and unreadable batches cannot contradict it.
+                    Err(error) if error.unreadable_segment().is_some() => true,
+                    Err(error) if error.is_unreadable() => {
+                        self.segments[i].discard_transaction_index(&self.storage)?;
+                        false
+                    }
+                    sealed => sealed?,
+                },
                 None => !segment.is_incomplete && (is_kafkas || segment.is_before_gap || i + 1 == self.segments.len()),
             };
             if !is_trusted {
@@ -103,7 +111,7 @@ impl Log {
         let file = segment.reader(&self.storage).map_err(FindError::Storage);
         match file.and_then(|file| segment.find(&self.storage, &*file, offset)) {
             Ok(found) => Ok(found.is_some_and(|it| it.header.base_offset == offset && it.header.record_count > 0)),
-            Err(FindError::Storage(error)) if !error.is_not_found() => Err(error),
+            Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => Err(error),
             // The index is the better evidence, and a read reports the batch.
             Err(_) => Ok(true),
         }
@@ -118,7 +126,7 @@ impl Log {
                 tracing::info!(segment = %segment.path(&self.storage).display(), "rebuilding an index of aborted transactions that no producer snapshot confirms");
                 return segment.discard_transaction_index(&self.storage);
             }
-            Err(FindError::Storage(error)) if !error.is_not_found() => return Err(error),
+            Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => return Err(error),
             _ => segment.is_incomplete = true,
         }
         segment.needs_transaction_index = true;

@@ -285,7 +285,10 @@ impl Log {
             return Ok(());
         }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
-            let first_left = self.first_batch_of(producer_id, first_offset)?;
+            let first_left = match self.first_batch_of(producer_id, first_offset) {
+                Err(error) if error.is_unreadable() => continue,
+                found => found?,
+            };
             if first_left != Some(first_offset) {
                 self.producers.move_open_transaction(first_offset, first_left);
             }

@@ -54,8 +54,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// True while this directory's disk hangs and a `disk-probe` thread tests another disk, to find out whether only
     /// this disk is affected.
     pub is_compared: AtomicBool,
-    /// Whether the directory is offline only because its disk hung, and nobody has begun to open it again.
-    pub is_paused: AtomicBool,
+    /// The earliest time to open the directory again, if it is offline only because its disk hung.
+    pub reopen_at: Mutex<Option<MonotonicTime>>,
     /// The directory that has replaced this one after a pause. An offline `Directory` never goes online again.
     pub successor: OnceLock<Arc<Directory<O>>>,
     pub generation: Generation,
@@ -99,7 +99,7 @@ impl<O: DirectoryOwner> Directory<O> {
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_stall_timeout),
             is_compared: AtomicBool::new(false),
-            is_paused: AtomicBool::new(false),
+            reopen_at: Mutex::default(),
             successor: OnceLock::new(),
             generation: Generation::new(generation),
             needs_full_checkpoint: AtomicBool::new(true),
@@ -322,7 +322,7 @@ impl<O: DirectoryOwner> Directory<O> {
         if !self.offline.swap(true, Ordering::AcqRel) {
             tracing::error!(directory = %self.path.display(), "the log directory is offline until its disk responds: {reason}");
             self.abandon(owner);
-            self.is_paused.store(true, Ordering::Release);
+            *self.reopen_at.lock() = Some(owner.now());
         }
     }
 

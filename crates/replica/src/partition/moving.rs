@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -248,6 +249,8 @@ impl Partition {
         state.held_flushes = None;
         self.count_flushed(&mut state);
         drop(state);
+        // A flush that waits in the old directory's queue never runs if that directory has just gone offline.
+        self.flush_queued.store(false, Ordering::Release);
         self.queue_flush();
         Ok(Some(old_path))
     }

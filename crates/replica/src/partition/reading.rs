@@ -199,8 +199,8 @@ impl Partition {
     }
 
     /// Handles a failed read, and returns the error for the client. An I/O error takes the log directory offline, as it
-    /// does for a write, unless the error is a lack of file descriptors. A corrupt or unreadable batch only schedules the
-    /// repair of its segment.
+    /// does for a write, unless the error is a lack of file descriptors. A corrupt or unreadable batch only
+    /// schedules the repair of its segment.
     pub(super) fn on_read_error(&self, error: &ReadError) -> FetchError {
         if let Some(base_offset) = error.corrupt_segment() {
             return self.on_corrupt_read(base_offset, error);

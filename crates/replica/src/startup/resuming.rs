@@ -6,7 +6,6 @@
 //! registers again, so that the replicas get new leader epochs and the same checks as after a restart.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_log::dir::DirectoryError;
@@ -22,27 +21,25 @@ const RETRY: Duration = Duration::from_secs(5);
 impl ReplicaManager {
     /// Begins to open the paused directories whose calls have all returned.
     pub(crate) fn reopen_paused(&self) {
-        for paused in self.inner.directories.iter().filter(|directory| directory.is_paused.load(Ordering::Acquire)) {
-            if !paused.io_threads().is_some_and(IoThreads::is_drained) || self.inner.moves.uses(paused) {
-                continue;
-            }
-            paused.is_paused.store(false, Ordering::Release);
-            if !self.inner.drivers.has_threads() {
-                paused.is_paused.store(!self.reopen_directory(paused), Ordering::Release);
+        let now = self.inner.core.now();
+        for paused in self.inner.directories.iter() {
+            let is_idle = paused.io_threads().is_some_and(IoThreads::is_drained) && !self.inner.moves.uses(paused);
+            if !is_idle || paused.reopen_at.lock().take_if(|due| *due <= now).is_none() {
                 continue;
             }
             let manager = self.clone();
             let directory = Arc::clone(paused);
-            // A shutdown does not wait for this thread, because the disk may hang again.
-            let spawned = std::thread::Builder::new().name("log-recovery".to_owned()).spawn(move || {
+            let reopen = move || {
                 if !manager.reopen_directory(&directory) {
-                    std::thread::sleep(RETRY);
-                    directory.is_paused.store(true, Ordering::Release);
+                    *directory.reopen_at.lock() = Some(manager.core().now() + RETRY);
                 }
-            });
-            if let Err(error) = spawned {
+            };
+            // A shutdown does not wait for the thread, because the disk may hang again.
+            if !self.inner.drivers.has_threads() {
+                reopen();
+            } else if let Err(error) = std::thread::Builder::new().name("log-recovery".to_owned()).spawn(reopen) {
                 tracing::warn!(directory = %paused.path.display(), "cannot open the log directory again yet: {error}");
-                paused.is_paused.store(true, Ordering::Release);
+                *paused.reopen_at.lock() = Some(now + RETRY);
             }
         }
     }

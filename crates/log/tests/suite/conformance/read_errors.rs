@@ -5,7 +5,8 @@ use std::path::Path;
 
 use proptest::prelude::*;
 use proptest::sample::Index;
-use raftsman_log::{LogConfig, PreviousShutdown, ScrubVerdict};
+use proptest::test_runner::RngSeed;
+use raftsman_log::{LogConfig, LogError, PreviousShutdown, ScrubVerdict};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
@@ -54,7 +55,7 @@ fn heal(rig: &mut Rig, model: &Rig) -> usize {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() })]
 
     #[test]
     fn a_read_error_is_repaired_and_a_passing_one_loses_nothing(
@@ -79,7 +80,12 @@ proptest! {
         };
         let opened = open(&mut rig);
         let last = model.file_names(".log").pop().unwrap();
-        prop_assert!(opened.is_ok() || bad.iter().any(|path| path.ends_with(&last)), "{opened:?} {bad:?}");
+        let is_bad = |suffix: &str| bad.iter().any(|path| path.to_string_lossy().ends_with(suffix));
+        // A log whose end or leader epochs are unknown does not open. The broker copies it from the leader.
+        let may_fail = is_bad(&last) || (is_bad(".log") && is_bad("leader-epoch-checkpoint"));
+        // Nor does a log whose unreadable block looks like a torn write, because recovery must not truncate it.
+        let looks_torn = matches!(&opened, Err(LogError::Storage(error)) if error.operation == "truncate");
+        prop_assert!(opened.is_ok() || may_fail || looks_torn, "{opened:?} {bad:?}");
         if opened.is_ok() {
             for offset in (0..END).step_by(7) {
                 match rig.log.read(offset, 1, END, true) {
