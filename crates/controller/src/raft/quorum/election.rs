@@ -103,7 +103,7 @@ impl Quorum {
             id: metrics.id,
             leader: current_leader(&metrics),
             membership: metrics.membership_config.clone(),
-            lease: self.lease.mul_f64(self.pace()),
+            lease: self.extended_lease(),
             may_campaign,
             is_demoted: self.feed.image().avoids_leading(self.node_id()),
             is_stalled: *self.stalled.borrow(),
@@ -230,7 +230,7 @@ impl Quorum {
     }
 
     /// Returns the positions of this controller and of the voters that respond in time, except `dead`. Also adapts the
-    /// timeouts to their flush times.
+    /// timeouts to their flush times and leases.
     pub(super) async fn positions(&self, dead: Option<RaftId>, limit: Duration) -> Vec<Position> {
         let (own, stored) = (self.identity.raft_id(), self.metrics().borrow().membership_config.clone());
         let membership = stored.membership();
@@ -239,14 +239,14 @@ impl Quorum {
             let asked = Instant::now();
             let reply = timeout(self.with_distance(limit), network.log_position(dead)).await.ok()??;
             let last_log_id = reply.last_log_id.as_ref().map(log_id_from_pb);
-            let flush_time = Duration::from_millis(reply.flush_ms);
-            Some(Position { id, last_log_id, flush_time, round_trip: asked.elapsed(), fitness: reply.fitness() })
+            let [flush_time, lease] = [reply.flush_ms, reply.lease_ms].map(Duration::from_millis);
+            Some(Position { id, last_log_id, flush_time, round_trip: asked.elapsed(), lease, fitness: reply.fitness() })
         });
         let mut positions: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let (last_log_id, flush_time) = (self.last_log_id(), self.log.expected_flush_time());
-        let fitness = self.fitness();
-        positions.push(Position { id: own, last_log_id, flush_time, round_trip: Duration::ZERO, fitness });
-        self.delays.lock().note_flush_times(membership, &positions);
+        let (lease, fitness) = (self.extended_lease(), self.fitness());
+        positions.push(Position { id: own, last_log_id, flush_time, round_trip: Duration::ZERO, lease, fitness });
+        self.delays.lock().note_positions(membership, &positions);
         positions
     }
 }

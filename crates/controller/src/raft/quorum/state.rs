@@ -68,7 +68,13 @@ impl Quorum {
         let lost =
             self.newest_leader.borrow().filter(|(_, since)| !is_alone && is_silent(*since)).map(|(vote, _)| vote);
         self.lost_leader.send_if_modified(|before| std::mem::replace(before, lost) != lost);
-        set_pace(self.pace() * if leads && lost.is_none() { LEADER_PACE.into() } else { 1.0 });
+        let pace = self.pace();
+        set_pace(match (leads, lost) {
+            (true, None) => pace * f64::from(LEADER_PACE),
+            // The pauses between its probes must outlast its followers' leases, or they could never vote for another.
+            (true, Some(_)) => pace.max(self.delays.lock().longest_lease.div_duration_f64(self.lease)),
+            (false, _) => pace,
+        });
     }
 
     /// Returns the leader that the brokers should use.

@@ -56,6 +56,7 @@ pub(super) struct Position {
     pub last_log_id: Option<LogId>,
     pub flush_time: Duration,
     pub round_trip: Duration,
+    pub lease: Duration,
     pub fitness: Fitness,
 }
 

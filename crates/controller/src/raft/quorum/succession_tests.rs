@@ -28,6 +28,7 @@ fn position(word: &&str) -> Position {
         last_log_id: Some(log_id_at(1, 1, number(parts[1]))),
         flush_time: Duration::from_millis(parts.get(3).copied().map_or(0, number)),
         round_trip: Duration::ZERO,
+        lease: Duration::ZERO,
         fitness: Fitness::from_str_name(&fitness).unwrap(),
     }
 }

@@ -22,6 +22,8 @@ pub(super) struct Delays {
     round_trips: BTreeMap<RaftId, VecDeque<Duration>>,
     /// The shortest time within which a majority can flush. Zero if no majority responds.
     pub flush_time: Duration,
+    /// The longest lease among the voters that respond.
+    pub longest_lease: Duration,
 }
 
 impl Delays {
@@ -36,7 +38,7 @@ impl Delays {
         });
     }
 
-    pub fn note_flush_times(&mut self, membership: &Membership, positions: &[Position]) {
+    pub fn note_positions(&mut self, membership: &Membership, positions: &[Position]) {
         let of_majority = |voters: &BTreeSet<RaftId>| {
             let mut times: Vec<_> =
                 positions.iter().filter(|it| voters.contains(&it.id)).map(|it| it.flush_time).collect();
@@ -44,6 +46,7 @@ impl Delays {
             times.get(voters.len() / 2).copied().filter(|time| *time <= MAX_DELAY)
         };
         self.flush_time = membership.get_joint_config().iter().filter_map(of_majority).max().unwrap_or_default();
+        self.longest_lease = positions.iter().map(|it| it.lease).max().unwrap_or_default();
     }
 
     /// The round-trip time to the farthest voter. A single sample may include the time to connect, and does not count.
@@ -90,6 +93,10 @@ impl Quorum {
         (delays.farthest() + 2 * delays.flush_time).div_duration_f64(self.heartbeat_interval).max(1.0)
     }
 
+    pub(in crate::raft) fn extended_lease(&self) -> Duration {
+        self.lease.mul_f64(self.pace())
+    }
+
     /// Extends a timeout by two round trips to the farthest voter.
     pub(crate) fn with_distance(&self, limit: Duration) -> Duration {
         limit + 2 * self.delays.lock().farthest()
@@ -120,7 +127,7 @@ mod tests {
     fn a_slow_voter_matters_only_if_the_majority_depends_on_it() {
         let (mut delays, voters) = (Delays::default(), Membership::new_with_defaults(vec![[1, 2, 3].into()], []));
         let mut of = |times: &[_]| {
-            delays.note_flush_times(&voters, &positions(times));
+            delays.note_positions(&voters, &positions(times));
             delays.flush_time.as_millis()
         };
         assert_eq!(of(&[(1, 2), (2, 300), (3, 4)]), 4);

@@ -78,8 +78,7 @@ impl Quorum {
     /// Whether this controller leads, or has just heard from a leader.
     pub(in crate::raft) fn has_leader(&self) -> bool {
         let heard = *self.verification.leader_heard.lock();
-        heard.is_some_and(|at| at.elapsed() < self.lease.mul_f64(2.0 * self.pace()))
-            || self.state().leads_in_term.is_some()
+        heard.is_some_and(|at| at.elapsed() < 2 * self.extended_lease()) || self.state().leads_in_term.is_some()
     }
 
     /// Returns why this controller cannot vote yet. Returns `None` if it can vote, or if it is a caught-up observer

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftsman_controller::{ControllerConfig, RaftMeasures, Voter};
 use raftsman_rpc::controller as pb;
 use raftsman_types::BrokerId;
 
 use crate::quorum::brokers::{register, watch};
-use crate::quorum::cluster::Quorum;
+use crate::quorum::cluster::{LIMIT, Quorum};
 use crate::quorum::distance::{DIRECT, FarAway};
 
 struct Mesh {
@@ -19,13 +19,17 @@ struct Mesh {
 }
 
 impl Mesh {
-    async fn start(count: usize, lease_ms: u64) -> Mesh {
+    /// Starts one controller for each lease.
+    async fn start(leases_ms: &[u64]) -> Mesh {
+        let count = leases_ms.len();
         let links = (0..count * count).map(|pair| ((pair / count, pair % count), (0, None))).collect();
         let mut mesh = Mesh { quorum: Quorum::of(count as i32), links };
-        (mesh.quorum.timings.election_timeout_min_ms, mesh.quorum.timings.election_timeout_max_ms) =
-            (lease_ms / 2, lease_ms);
         mesh.connect(|_, _| true).await;
-        for from in 0..count {
+        for (from, lease_ms) in leases_ms.iter().copied().enumerate() {
+            // With a shorter heartbeat interval than usual for the lease, a busy machine would multiply the timeouts.
+            let timings = &mut mesh.quorum.timings;
+            timings.heartbeat_ms = (lease_ms / 4).min(500);
+            (timings.election_timeout_min_ms, timings.election_timeout_max_ms) = (lease_ms / 2, lease_ms);
             let nodes = mesh.quorum.nodes.iter().enumerate();
             let voters =
                 nodes.map(|(to, it)| Voter { node_id: it.id, host: it.host.clone(), port: mesh.links[&(from, to)].0 });
@@ -53,13 +57,20 @@ impl Mesh {
     }
 
     async fn measure(&self, index: usize) -> RaftMeasures {
-        self.quorum.nodes[index].handle.as_ref().unwrap().metrics().measure().await.unwrap().raft.unwrap()
+        let (metrics, began) = (self.quorum.nodes[index].handle.as_ref().unwrap().metrics(), Instant::now());
+        loop {
+            // The metrics leave Raft out if it does not respond quickly.
+            match metrics.measure().await.unwrap().raft {
+                Some(measures) => return measures,
+                None => assert!(began.elapsed() < LIMIT, "Raft does not respond"),
+            }
+        }
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_standby_that_loses_its_links_starts_no_election() {
-    let mut mesh = Mesh::start(3, 1_000).await;
+    let mut mesh = Mesh::start(&[2_000; 3]).await;
     let active = mesh.quorum.until_whole().await;
     let (standby, term) = ((active + 1) % 3, mesh.measure(active).await.term);
     for is_isolated in [false, true] {
@@ -73,9 +84,10 @@ async fn a_standby_that_loses_its_links_starts_no_election() {
 }
 
 /// The leader reaches one follower, whose vote the others need. Its heartbeats would renew that follower's lease.
+/// The followers' leases are longer than the first leader's, as with distant voters or slow disks.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_without_a_majority_lets_the_connected_majority_elect() {
-    let mut mesh = Mesh::start(5, 1_000).await;
+    let mut mesh = Mesh::start(&[800, 2_000, 2_000, 2_000, 2_000]).await;
     let old = mesh.quorum.until_whole().await;
     let (bridge, dead) = ((old + 1) % 5, (old + 2) % 5);
     mesh.cut(|a, b| a == dead || (a == old && b != bridge)).await;
@@ -107,7 +119,7 @@ async fn the_leadership_moves_if_the_only_broker_reaches_only_a_standby() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_outcome_of_a_truncated_proposal_is_unknown() {
-    let mut mesh = Mesh::start(3, 10_000).await;
+    let mut mesh = Mesh::start(&[10_000; 3]).await;
     let old = mesh.quorum.until_whole().await;
     let (old_id, mut client) = (mesh.quorum.nodes[old].id, mesh.quorum.nodes[old].client().await);
     // No other entry may be in flight, or the request would only be queued.

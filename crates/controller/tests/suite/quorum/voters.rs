@@ -1,6 +1,6 @@
 //! Tests of adding and removing voters with AddRaftVoter and RemoveRaftVoter.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftsman_controller::{ControllerConfig, Voter};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
@@ -58,6 +58,16 @@ async fn remove(nodes: &[&Node], removed: &Node) -> (ErrorCode, String) {
         RemoveRaftVoterRequest { cluster_id: None, voter_id: removed.id.0, voter_directory_id: removed.directory_id.0 };
     let response = forward(nodes, &request).await;
     outcome(response.error_code, response.error_message.as_deref().unwrap_or_default())
+}
+
+/// Repeats the request while the remaining voters respond too late, which they do on a busy machine.
+async fn remove_when_possible(nodes: &[&Node], removed: &Node) {
+    let began = Instant::now();
+    let mut result = remove(nodes, removed).await;
+    while result.1.contains("do not respond") && began.elapsed() < LIMIT {
+        result = remove(nodes, removed).await;
+    }
+    assert_eq!(result, DONE);
 }
 
 fn outcome(code: i16, message: &str) -> (ErrorCode, String) {
@@ -138,7 +148,7 @@ async fn controllers_get_a_vote_and_lose_it() {
     let (code, message) = remove(&left, &second).await;
     assert!(code == ErrorCode::InvalidRequest && message.contains("no majority"), "{message}");
     assert!(message.contains("(3)"), "{message}");
-    assert_eq!(remove(&left, &third).await, DONE);
+    remove_when_possible(&left, &third).await;
     until_voters(&left, 2, 1).await;
 }
 
@@ -163,7 +173,7 @@ async fn a_voter_tells_the_others_its_new_address() {
     // With the second voter stopped, a majority needs both the first and the third. So the removal commits only if the
     // first voter has learned the third's new address.
     second.stop();
-    assert_eq!(remove(&[&first, &third], &second).await, DONE);
+    remove_when_possible(&[&first, &third], &second).await;
     until_voters(&[&first, &third], 2, 1).await;
 }
 
