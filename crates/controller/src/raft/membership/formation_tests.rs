@@ -7,6 +7,7 @@ use std::time::Duration;
 use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
+use tokio::runtime::Runtime;
 
 use super::features::check_joiner;
 use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
@@ -55,10 +56,15 @@ async fn quorum(home: &Path) -> Arc<Quorum> {
     started(&config(2, &[1, 2, 3], home)).await
 }
 
-#[tokio::test]
-async fn a_promise_binds_to_one_candidate_across_restarts() {
+/// Raft's requests can outlive `Quorum::stop`, and keep the store locked. They end with their runtime, as in a controller.
+fn in_own_runtime(work: impl Future<Output = ()>) {
+    Runtime::new().unwrap().block_on(work);
+}
+
+#[test]
+fn a_promise_binds_to_one_candidate_across_restarts() {
     let home = tempfile::tempdir().unwrap();
-    {
+    in_own_runtime(async {
         let quorum = quorum(home.path()).await;
         assert!(quorum.promise("first", 11).await.unwrap());
         assert!(!quorum.promise("second", 22).await.unwrap(), "another candidate comes too late");
@@ -67,12 +73,14 @@ async fn a_promise_binds_to_one_candidate_across_restarts() {
             "the candidate starts over: its first attempt formed nothing"
         );
         quorum.stop().await;
-    }
-    let quorum = quorum(home.path()).await;
-    let binding = quorum.identity().binding().unwrap();
-    assert_eq!((&*binding.cluster_id, binding.promised_to), ("third", Some(11)));
-    assert!(!quorum.promise("second", 22).await.unwrap());
-    assert!(quorum.promise("third", 11).await.unwrap(), "asked again it says the same");
+    });
+    in_own_runtime(async {
+        let quorum = quorum(home.path()).await;
+        let binding = quorum.identity().binding().unwrap();
+        assert_eq!((&*binding.cluster_id, binding.promised_to), ("third", Some(11)));
+        assert!(!quorum.promise("second", 22).await.unwrap());
+        assert!(quorum.promise("third", 11).await.unwrap(), "asked again it says the same");
+    });
 }
 
 #[tokio::test]
@@ -97,41 +105,44 @@ fn members_node(members: &BTreeMap<RaftId, QuorumNode>, id: i32) -> QuorumNode {
 
 /// Starts two controllers of a cluster that an earlier release formed while the third controller was misconfigured with
 /// `node.id` 2. The membership therefore has two voters with that id.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_voter_that_a_corrected_id_left_behind_is_removed() {
+#[test]
+fn a_voter_that_a_corrected_id_left_behind_is_removed() {
     const STALE: RaftId = 25;
     let homes = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
     let configs = [1, 2].map(|id| config(id, &ports, homes[id as usize - 1].path()));
-    let mut members: BTreeMap<RaftId, QuorumNode> = BTreeMap::new();
-    let mut forming = None;
-    for config in configs.iter().rev() {
-        let quorum = started(config).await;
-        members.insert(quorum.identity().raft_id(), quorum.address_book.own().clone());
-        let bound = Binding { cluster_id: "c".into(), promised_to: None };
-        quorum.identity().rebind(|_| Some(bound)).await.unwrap();
-        if let Some(quorum) = forming.replace(quorum) {
-            quorum.stop().await;
+    in_own_runtime(async {
+        let mut members: BTreeMap<RaftId, QuorumNode> = BTreeMap::new();
+        let mut forming = None;
+        for config in configs.iter().rev() {
+            let quorum = started(config).await;
+            members.insert(quorum.identity().raft_id(), quorum.address_book.own().clone());
+            let bound = Binding { cluster_id: "c".into(), promised_to: None };
+            quorum.identity().rebind(|_| Some(bound)).await.unwrap();
+            if let Some(quorum) = forming.replace(quorum) {
+                quorum.stop().await;
+            }
         }
-    }
-    members.insert(STALE, QuorumNode { directory_id: DirectoryId(Uuid([9; 16])), ..members_node(&members, 2) });
-    let first = forming.unwrap();
-    first.raft.initialize(members).await.unwrap();
-    first.stop().await;
-    drop(first);
+        members.insert(STALE, QuorumNode { directory_id: DirectoryId(Uuid([9; 16])), ..members_node(&members, 2) });
+        let first = forming.unwrap();
+        first.raft.initialize(members).await.unwrap();
+        first.stop().await;
+    });
 
     let running: Vec<ControllerHandle> = configs
         .into_iter()
         .zip(listeners)
         .map(|(config, listener)| Controller::start(config, listener.into(), None).unwrap())
         .collect();
-    for controller in &running {
-        let mut health = controller.watch_health();
-        let whole = health.wait_for(|health| health.voters == 2 && health.active_controller.is_some());
-        let whole = tokio::time::timeout(Duration::from_secs(30), whole).await;
-        assert!(whole.is_ok(), "{:?}", controller.health());
-    }
+    in_own_runtime(async {
+        for controller in &running {
+            let mut health = controller.watch_health();
+            let whole = health.wait_for(|health| health.voters == 2 && health.active_controller.is_some());
+            let whole = tokio::time::timeout(Duration::from_secs(30), whole).await;
+            assert!(whole.is_ok(), "{:?}", controller.health());
+        }
+    });
 }
 
 #[tokio::test]
@@ -158,6 +169,7 @@ fn a_controller_of_an_earlier_release_joins_only_while_it_can_replay_the_log() {
         leader: None,
         listed: [].into(),
         features,
+        limits: Default::default(),
         log: LogReport::default(),
     };
     let mut image = MetadataImage::default();
