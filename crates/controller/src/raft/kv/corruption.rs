@@ -2,6 +2,9 @@
 
 use std::fmt::Display;
 use std::io;
+use std::path::Path;
+
+use rustix::io::Errno;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -21,5 +24,33 @@ pub(in crate::raft) fn unless_corrupt<T>(result: io::Result<T>) -> io::Result<Op
     match result {
         Err(error) if is_corruption(&error) => Ok(None),
         result => result.map(Some),
+    }
+}
+
+/// Runs `read` on the file at `path`. A media error is retried once, and then reported as corruption.
+pub(in crate::raft) fn read_media<T>(path: &Path, mut read: impl FnMut(&Path) -> io::Result<T>) -> io::Result<T> {
+    let is_media_error = |error: &io::Error| Errno::from_io_error(error) == Some(Errno::IO);
+    match read(path).or_else(|error| if is_media_error(&error) { read(path) } else { Err(error) }) {
+        Err(error) if is_media_error(&error) => {
+            Err(corruption("directory", format_args!("the disk cannot read {}: {error}", path.display())))
+        }
+        result => result,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_repeated_media_error_is_corruption() {
+        let after = |errors: &[Errno]| {
+            let mut errors = errors.iter();
+            let result = read_media(Path::new("db"), |_| errors.next().map_or(Ok(()), |errno| Err((*errno).into())));
+            result.map_err(|error| is_corruption(&error))
+        };
+        assert_eq!(after(&[Errno::IO]), Ok(()));
+        assert_eq!(after(&[Errno::IO, Errno::IO]), Err(true));
+        assert_eq!(after(&[Errno::MFILE]), Err(false));
     }
 }

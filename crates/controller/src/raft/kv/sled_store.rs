@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use rustix::fs::FlockOperation;
 
-use super::corruption::corruption;
+use super::corruption::{corruption, read_media};
 use super::flush_marker::{self, FlushMarker};
 use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write};
 
@@ -177,8 +177,20 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Reads the store's files before sled does, whose errors do not tell an unreadable block from a failed write.
+fn check_readable(path: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(path)? {
+        let entry = entry?;
+        if entry.file_type()?.is_file() {
+            read_media(&entry.path(), |file| io::copy(&mut File::open(file)?, &mut io::sink()))?;
+        }
+    }
+    Ok(())
+}
+
 fn open_guarded(path: &Path) -> io::Result<sled::Db> {
     remove_unfinished_snapshots(path)?;
+    check_readable(path)?;
     // sled panics on some kinds of corruption, so convert a panic into a corruption error.
     let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()

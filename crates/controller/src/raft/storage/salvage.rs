@@ -1,7 +1,7 @@
 //! Recovers from a corrupt metadata directory. The corrupt files are moved aside, never deleted.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use super::log_store::read_entries;
 use super::snapshot_file::SnapshotDirectory;
 use super::state_machine::StateMachine;
 use super::{SNAPSHOTS, STORE};
-use crate::raft::kv::{SledStore, unless_corrupt};
+use crate::raft::kv::{SledStore, read_media, unless_corrupt};
 
 /// The subdirectory that holds the salvaged snapshot until it is complete.
 const SALVAGED: &str = "salvaged";
@@ -47,7 +47,12 @@ pub(super) fn open_for_salvage(store: &Path) -> io::Result<Option<SledStore>> {
         fs::remove_dir_all(&copy)?;
     }
     fs::create_dir(&copy)?;
-    fs::copy(store.join("db"), copy.join("db"))?;
+    let mut readable = Vec::new();
+    unless_corrupt(read_media(&store.join("db"), |db| {
+        readable.clear();
+        File::open(db)?.read_to_end(&mut readable)
+    }))?;
+    fs::write(copy.join("db"), readable)?;
     unless_corrupt(SledStore::open_incomplete(&copy))
 }
 

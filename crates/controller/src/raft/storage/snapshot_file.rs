@@ -22,7 +22,7 @@ use raftsman_rpc::{metadata, raft as pb};
 use raftsman_types::StableSort;
 use tokio::sync::watch;
 
-use crate::raft::kv::{corruption, crc32c};
+use crate::raft::kv::{corruption, crc32c, is_corruption, read_media};
 use crate::raft::types::SnapshotMeta;
 use crate::raft::types::convert::{snapshot_meta_from_pb, snapshot_meta_to_pb};
 
@@ -247,8 +247,13 @@ impl SnapshotDirectory {
     }
 }
 
+/// An unreadable file is returned as empty, which fails the checksum.
 fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    match fs::read(path) {
+    match read_media(path, |path| fs::read(path)) {
+        Err(error) if is_corruption(&error) => {
+            tracing::warn!("{error}");
+            Ok(Some(Vec::new()))
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         read => read.map(Some),
     }
