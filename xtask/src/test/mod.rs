@@ -30,11 +30,14 @@ pub struct Arguments {
     /// A folder of crates/, or tests, or xtask
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
+    /// Run each test this often, with three times as many tests at once, to find races
+    #[arg(long, value_name = "ROUNDS")]
+    stress: Option<std::num::NonZeroUsize>,
 }
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(Arguments { filters, rest, long, package }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { filters, rest, long, package, stress }: &Arguments) -> Result<(), String> {
     let tier = match (rest, long) {
         (true, _) => Tier::Rest,
         (_, true) => Tier::Long,
@@ -54,7 +57,12 @@ pub fn run(Arguments { filters, rest, long, package }: &Arguments) -> Result<(),
     if chosen.is_empty() {
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }
-    run_tests(chosen, &left_out, Pool::new(&programs)?)
+    let mut pool = Pool::new(&programs)?;
+    let Some(rounds) = stress else { return run_tests(chosen, &left_out, pool) };
+    pool.at_once *= 3;
+    let round =
+        |number| chosen.iter().map(move |test| Test { name: format!("{}.{number}", test.name), ..test.clone() });
+    run_tests((1..=rounds.get()).flat_map(round).collect(), &left_out, pool)
 }
 
 /// Runs the system tests with exactly these names, one at a time, and shows their output.

@@ -38,6 +38,8 @@ pub struct Run {
 }
 
 pub struct Pool {
+    /// How many tests run at a time.
+    pub at_once: usize,
     directory: PathBuf,
     environment: Vec<(&'static str, PathBuf)>,
     /// How long each test took when it last ran, in milliseconds.
@@ -66,19 +68,19 @@ impl Pool {
         for signal in [SIGINT, SIGTERM, SIGHUP, SIGQUIT] {
             signal_hook::flag::register(signal, is_interrupted.clone()).map_err(|error| error.to_string())?;
         }
-        Ok(Pool { directory, environment, durations: durations.unwrap_or_default(), is_interrupted })
+        let at_once = TESTS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
+        Ok(Pool { at_once, directory, environment, durations: durations.unwrap_or_default(), is_interrupted })
     }
 
     /// Runs the tests, and reports each as it ends.
     pub fn run(&mut self, mut tests: Vec<Test>, mut ended: impl FnMut(Run)) -> Result<(), String> {
-        let at_once = TESTS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
         // The longest tests start first (`pop` takes from the end), so that no core is idle while
         // the last one runs.
         tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
         let mut running: Vec<Running> = Vec::new();
         let mut cpu = cpu_of_ended_children().map_err(|error| error.to_string())?;
         while !tests.is_empty() || !running.is_empty() {
-            while running.len() < at_once
+            while running.len() < self.at_once
                 && running.iter().all(|other| other.test.name != RUNS_ALONE)
                 && let Some(test) = tests.pop_if(|test| test.name != RUNS_ALONE || running.is_empty())
             {
