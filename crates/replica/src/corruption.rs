@@ -246,3 +246,15 @@ pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
     );
     listed.join(", ")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::fails_widely;
+
+    #[test]
+    fn a_disk_fails_widely_at_the_limit_unless_it_has_the_only_in_sync_replica() {
+        assert_eq!([0, 49, 50, 51].map(|repairs| fails_widely(repairs, Some(50), true)), [false, false, true, true]);
+        assert!(!fails_widely(1000, Some(50), false));
+        assert!(!fails_widely(1000, None, true));
+    }
+}

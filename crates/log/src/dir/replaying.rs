@@ -20,7 +20,8 @@ impl LogDirectory {
     /// Replays the previous run's journal into the segments of the replicas in `found`, syncs them and removes the
     /// journal. Call this before taking the clean shutdown marker. An interrupted replay can be repeated. If the
     /// journal is incomplete or outdated, or continues bytes that are lost, the directory becomes stale, so that its
-    /// replicas cannot win an election.
+    /// replicas cannot win an election. Entries that an unreadable block keeps out of their segment move to the
+    /// replica's directory, and are replayed when its log is opened.
     ///
     /// # Errors
     /// Fails on an I/O error or a corrupt frame, and then keeps the journal.
@@ -102,7 +103,13 @@ impl LogDirectory {
         let write_all = |threads: usize, sync_each: bool| {
             let outcomes = Mutex::new(Vec::new());
             in_parallel(replicas, threads, |(at, replica)| {
-                let written = content.write_into(&*self.fs, *at, &replica.path, sync_each);
+                let written = match content.write_into(&*self.fs, *at, &replica.path, sync_each) {
+                    Err(error) if error.is_unreadable() => {
+                        tracing::error!("{error}; a block is unreadable, so the replica keeps its journal entries");
+                        content.defer(&*self.fs, *at, &replica.path).map(|()| 0)
+                    }
+                    written => written,
+                };
                 outcomes.lock().unwrap_or_else(PoisonError::into_inner).push(written);
             });
             outcomes.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().sum::<Result<u64, _>>()

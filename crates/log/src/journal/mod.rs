@@ -8,11 +8,13 @@
 //! An entry holds a segment's bytes and their position in the segment. Any operation that replaces those bytes (a
 //! truncation, a compaction, a new replica) first calls [`Journal::forget`].
 
+mod deferred;
 mod file;
 mod format;
 mod head;
 mod replay;
 
+pub(crate) use deferred::{DEFERRED_NAME, replay_deferred};
 pub(crate) use replay::JournalContent;
 
 use std::collections::BTreeMap;

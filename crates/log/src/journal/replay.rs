@@ -11,7 +11,7 @@ use super::file::Generation;
 use super::format::{BLOCK_BYTES, Entry, FILLER, decode_file, has_lost_frames, is_torn, length_of};
 use super::head::Head;
 use crate::atomic_file::write_renamed;
-use crate::error::{IoContext, LogError, StorageError, quoted};
+use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, quoted, unreadable};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::log::segments_among;
 use crate::meta_file::read_journal_mark;
@@ -30,6 +30,21 @@ impl Run {
         let mut stored = vec![0; (self.end.min(length) - self.position) as usize];
         read_full_at(file, &mut stored, self.position)?;
         Ok(self.pieces.iter().flatten().take(stored.len()).eq(&stored))
+    }
+
+    /// Returns the positions of the unreadable blocks that the run touches.
+    fn unreadable_blocks(&self, file: &dyn File) -> impl Iterator<Item = u64> {
+        let blocks = (self.position - self.position % BLOCK_BYTES as u64..self.end).step_by(BLOCK_BYTES);
+        blocks
+            .filter(move |at| read_full_at(file, &mut [0; BLOCK_BYTES], *at).is_err_and(|error| is_unreadable(&error)))
+    }
+
+    fn write(&self, file: &dyn File) -> std::io::Result<()> {
+        file.write_pieces_at(&self.pieces, self.position).map_err(|error| {
+            // The kernel reads a block before it changes a part of it, and reports a failed read as a write error.
+            let is_read_error = is_media_error(&error) && self.unreadable_blocks(file).next().is_some();
+            if is_read_error { unreadable(error) } else { error }
+        })
     }
 }
 
@@ -71,10 +86,7 @@ impl JournalContent {
         let mut content = JournalContent::default();
         for generation in &generations {
             let path = generation.path(directory);
-            let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
-            let mut bytes = vec![0; file.length().context("read", &path)? as usize];
-            let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
-            let bytes = Bytes::from(bytes).slice(..read);
+            let bytes = read_file(fs, &path)?;
             let (entries, end) = decode_file(generation.salt, &bytes).map_err(|position| corrupt(&path, position))?;
             entries.into_iter().for_each(|entry| content.add(entry));
             let rest = bytes.get(end..).unwrap_or_default();
@@ -123,7 +135,46 @@ impl JournalContent {
         Ok(())
     }
 
-    fn add(&mut self, entry: Entry) {
+    pub(super) fn entries_of(&self, at: TopicIdPartition) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        for (&base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
+            for run in runs {
+                entries.push(Entry::Write {
+                    at,
+                    base_offset,
+                    position: run.position,
+                    chunks: run.pieces.clone().into(),
+                });
+            }
+        }
+        entries
+    }
+
+    /// Replaces the unreadable blocks that a partition's entries touch with invalid bytes. Writing a whole block needs
+    /// no read.
+    pub(super) fn overwrite_unreadable(
+        &self,
+        fs: &dyn FileSystem,
+        at: TopicIdPartition,
+        directory: &Path,
+    ) -> Result<(), StorageError> {
+        for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
+            let path = directory.join(format!("{base_offset:020}.log"));
+            let file = match fs.open(&path, OpenMode::ReadWrite) {
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                opened => opened.context("open", &path)?,
+            };
+            let length = file.length().context("read", &path)?;
+            for position in runs.iter().flat_map(|run| run.unreadable_blocks(&*file)) {
+                tracing::error!(segment = %path.display(), position, "overwriting an unreadable block");
+                file.write_all_at(&[FILLER; BLOCK_BYTES], position).context("write", &path)?;
+                file.set_length(length).context("truncate", &path)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn add(&mut self, entry: Entry) {
         match entry {
             Entry::Write { at, base_offset, position, chunks } => {
                 let runs = self.segments.entry(at).or_default().entry(base_offset).or_default();
@@ -211,7 +262,7 @@ impl JournalContent {
                 if self.defect.is_some() && !run.matches(&*file, length).context("read", &path)? {
                     continue;
                 }
-                file.write_pieces_at(&run.pieces, run.position).context("restore flushed records to", &path)?;
+                run.write(&*file).context("restore flushed records to", &path)?;
                 length = length.max(run.end);
                 written += run.end - run.position;
             }
@@ -221,6 +272,13 @@ impl JournalContent {
         }
         Ok(written)
     }
+}
+
+pub(super) fn read_file(fs: &dyn FileSystem, path: &Path) -> Result<Bytes, StorageError> {
+    let file = fs.open(path, OpenMode::Read).context("open", path)?;
+    let mut bytes = vec![0; file.length().context("read", path)? as usize];
+    let read = read_full_at(&*file, &mut bytes, 0).context("read", path)?;
+    Ok(Bytes::from(bytes).slice(..read))
 }
 
 /// Returns whether these are the two files of the journal that was last in use.

@@ -13,6 +13,7 @@ use super::{Log, LogOpening, OpeningWork, Recovery};
 use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, LogError, StorageError, segment_base_offset};
 use crate::fs::{FileSystem, MaskedFs, OpenMode};
+use crate::journal::replay_deferred;
 use crate::repair::{SegmentBytes, keep_truncated, written_end};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -39,6 +40,7 @@ impl LogOpening {
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open_incomplete(self) -> Result<(Log, Recovery), LogError> {
+        replay_deferred(&*self.fs, &self.directory, true)?;
         self.open_unreadable(&|_| (), Keeping::default(), true)
     }
 

@@ -21,6 +21,7 @@ use crate::epoch_cache::EpochCache;
 use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem, Link, ListedFs, OpenMode};
+use crate::journal::{DEFERRED_NAME, replay_deferred};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -172,6 +173,7 @@ impl Log {
             }
             listed => listed.context("list", &storage.directory)?,
         };
+        let (entries, shutdown) = finish_replay(&storage, entries, shutdown)?;
         let shutdown = check_links(&storage, &entries, shutdown)?;
         storage.fs = Arc::new(ListedFs::new(Arc::clone(&fs), Arc::clone(&storage.directory), entries.clone()));
         let mut caps = read_caps(&storage)?;
@@ -432,4 +434,17 @@ fn check_links(
     }
     let has_links = entries.iter().any(|entry| entry.link.is_some());
     Ok(if has_links && shutdown == PreviousShutdown::UncleanSynced { PreviousShutdown::Unclean } else { shutdown })
+}
+
+/// Replays the log's deferred journal entries, if it has any. Returns the listing and shutdown that apply afterwards.
+fn finish_replay(
+    storage: &LogStorage,
+    entries: Vec<DirectoryEntry>,
+    shutdown: PreviousShutdown,
+) -> Result<(Vec<DirectoryEntry>, PreviousShutdown), LogError> {
+    if !entries.iter().any(|entry| entry.name == DEFERRED_NAME) {
+        return Ok((entries, shutdown));
+    }
+    replay_deferred(&*storage.fs, &storage.directory, false)?;
+    Ok((storage.fs.list(&storage.directory).context("list", &storage.directory)?, PreviousShutdown::Unclean))
 }

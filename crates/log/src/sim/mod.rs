@@ -421,6 +421,7 @@ impl File for MemoryFile {
         }
         let now = state.now;
         let content = state.file_mut(self.id)?;
+        content.begin_write(offset..offset + written as u64)?;
         content.write(&bytes[..written], offset as usize);
         content.modified = now;
         match fault {

@@ -78,6 +78,8 @@ pub(super) struct FileContent {
     /// Whether the file is missing from the simulated page cache, so that a read would block.
     pub(super) is_cold: bool,
     pub(super) unreadable: std::ops::Range<u64>,
+    /// Whether a write to a part of `unreadable` fails too.
+    pub(super) fails_partial_writes: bool,
     pub(super) failed_write_backs: FailedWriteBacks,
     /// Whether a failed write-back has lost unsynced data.
     pub(super) has_lost_some: bool,

@@ -27,6 +27,8 @@ pub(super) struct RangeResponse {
     pub copy: Option<CopiedRange>,
     /// Whether the responding broker's replica is open and has no known corruption.
     pub is_intact: bool,
+    /// The log start offset of the responding broker's replica, or 0 if it is unknown.
+    pub log_start: Offset,
 }
 
 /// A `ReadRange` client for another broker that has a replica of the partition.
@@ -60,7 +62,11 @@ impl Peer<'_> {
         let read = io.read_range(core, &mut self.connection, request);
         let reply = io.timeout(core, READ_TIMEOUT, read).await.ok_or("it does not respond")??;
         let copy = CopiedRange { offsets: reply.start_offset..reply.end_offset, batches: reply.records };
-        Ok(RangeResponse { copy: Some(copy).filter(|copy| !copy.offsets.is_empty()), is_intact: reply.is_intact })
+        Ok(RangeResponse {
+            copy: Some(copy).filter(|copy| !copy.offsets.is_empty()),
+            is_intact: reply.is_intact,
+            log_start: reply.log_start_offset,
+        })
     }
 }
 
@@ -115,10 +121,16 @@ impl ReplicaManager {
         let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
         let at = TopicIdPartition { topic_id: TopicId(id), partition: request.partition };
         let read = self.read_range(at, request.start_offset..request.end_offset);
-        let RangeResponse { copy, is_intact } = read.map_err(Status::unavailable)?;
+        let RangeResponse { copy, is_intact, log_start } = read.map_err(Status::unavailable)?;
         let CopiedRange { offsets, batches } =
             copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });
-        Ok(pb::ReadRangeReply { start_offset: offsets.start, end_offset: offsets.end, records: batches, is_intact })
+        Ok(pb::ReadRangeReply {
+            start_offset: offsets.start,
+            end_offset: offsets.end,
+            records: batches,
+            is_intact,
+            log_start_offset: log_start,
+        })
     }
 
     /// Reads batches for a repair from the open replica. If that yields none, salvages valid
@@ -128,9 +140,12 @@ impl ReplicaManager {
         let replica = inner.partitions.read().get(&at).cloned();
         let is_intact = || replica.is_some() && !inner.core.findings.has_any(at);
         let was_intact = is_intact();
+        let log_start = replica.as_ref().map_or(0, |replica| replica.log_end().start);
         let mut places = Vec::new();
         match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
-            Some((_, Ok(Some(copy)))) => return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact() }),
+            Some((_, Ok(Some(copy)))) => {
+                return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact(), log_start });
+            }
             Some((_, Ok(None))) => {}
             Some((replica, Err(FetchError::Repairing | FetchError::Corrupt))) => {
                 places.push((replica.directory().clone(), replica.path()));
@@ -149,9 +164,9 @@ impl ReplicaManager {
         for (directory, path) in places {
             let copy = salvage(&**directory.files.file_system(), &path, wanted.clone(), PAGE_BYTES);
             if let Some(copy) = copy.map_err(|error| error.to_string())? {
-                return Ok(RangeResponse { copy: Some(copy), is_intact });
+                return Ok(RangeResponse { copy: Some(copy), is_intact, log_start });
             }
         }
-        Ok(RangeResponse { copy: None, is_intact })
+        Ok(RangeResponse { copy: None, is_intact, log_start })
     }
 }

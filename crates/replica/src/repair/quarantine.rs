@@ -50,7 +50,7 @@ impl ReplicaManager {
 
     /// Deletes quarantined files that have expired. Also compares each former replica with the new one. Once the new
     /// replica has committed the old one's last batch, the old one is redundant. It is then deleted, but if it was
-    /// corrupt, only on a full disk. Blocks on disk I/O.
+    /// corrupt, only on a full disk. A deleted topic's files are deleted if space is short. Blocks on disk I/O.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {
@@ -69,7 +69,10 @@ impl ReplicaManager {
             let copy = self.partition(entry.files.at).filter(|_| !is_needed).zip(entry.last_batch);
             entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.has_committed(offset, epoch));
             let is_replaced = entry.is_redundant && entry.files.kind == QuarantineKind::Replaced;
-            let is_due = is_replaced || (!is_needed && self.expiry_of(&entry) <= core.wall_time());
+            let is_deleted = core.current_image().is_some_and(|image| image.topic(entry.files.at.topic_id).is_none());
+            let is_due = is_replaced
+                || (is_deleted && directory.is_short_of(0))
+                || (!is_needed && self.expiry_of(&entry) <= core.wall_time());
             // An operator may have removed the directory.
             if (is_due && core.deletion_permit().is_some()) || fs.exists(&path).is_ok_and(|exists| !exists) {
                 directory.quarantine.release(&directory.files, &directory.retired, |it| it.files == entry.files);

@@ -7,12 +7,12 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_log::QuarantinedSegment;
 use raftsman_log::dir::{QuarantineKind, Quarantined};
-use raftsman_log::{CopiedRange, QuarantinedSegment};
 use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use super::peers::{PAGE_BYTES, Peer};
+use super::peers::{PAGE_BYTES, Peer, RangeResponse};
 use crate::ReplicaManager;
 use crate::disk::quarantine::{Entry, size_of_entry};
 use crate::partition::core::Directory;
@@ -68,12 +68,13 @@ impl ReplicaManager {
         let id = core.image().partition(at).and_then(|state| state.leader).ok_or("there is none")?;
         let mut leader = (id != core.me()).then(|| Peer::new(self, id));
         // An empty read shows whether the leader is available, before a whole segment is read.
-        self.read_leader(&mut leader, at, 0..0).await?;
+        let leader_start = self.read_leader(&mut leader, at, 0..0).await?.log_start;
         let fs = Arc::clone(directory.files.file_system());
         let path = directory.files.quarantine_path(&entry.files);
         let from = entry.trim_from;
+        // A leader of an older release does not report its log start offset.
         let replica = self.partition(at);
-        let start = self.blocking(move || replica.map_or(0, |replica| replica.log_end().start)).await;
+        let start = self.blocking(move || replica.map_or(0, |replica| replica.log_end().start)).await.max(leader_start);
         let segment = self.blocking(move || QuarantinedSegment::read(&*fs, &path, from)).await;
         let Some(segment) = segment.map_err(|error| error.to_string())? else { return Ok(false) };
         let (end, agrees) = self.compare_with_leader(&mut leader, &entry.files, &segment, start).await?;
@@ -110,7 +111,7 @@ impl ReplicaManager {
         // The log start offset says nothing about truncated records, which belong to another history.
         let mut confirmed = if files.kind == QuarantineKind::Truncated { segment.bounds.start } else { next };
         while next < end {
-            let Some(copy) = self.read_leader(leader, files.at, next..end).await? else {
+            let Some(copy) = self.read_leader(leader, files.at, next..end).await?.copy else {
                 return Ok((confirmed, false));
             };
             if !copy.offsets.contains(&next) {
@@ -138,13 +139,17 @@ impl ReplicaManager {
         leader: &mut Option<Peer<'_>>,
         at: TopicIdPartition,
         offsets: Range<Offset>,
-    ) -> Result<Option<CopiedRange>, String> {
+    ) -> Result<RangeResponse, String> {
         const NOT_INTACT: &str = "its replica is not intact";
         if let Some(peer) = leader {
             let response = peer.read(at, offsets).await?;
-            return Ok(response.is_intact.then_some(response.copy).ok_or(NOT_INTACT)?);
+            return Ok(response.is_intact.then_some(response).ok_or(NOT_INTACT)?);
         }
         let replica = self.partition(at).filter(|_| !self.inner.core.findings.has_any(at)).ok_or(NOT_INTACT)?;
-        self.blocking(move || replica.read_range(offsets, PAGE_BYTES)).await.map_err(|error| error.to_string())
+        let read = move || {
+            let copy = replica.read_range(offsets, PAGE_BYTES).map_err(|error| error.to_string())?;
+            Ok(RangeResponse { copy, is_intact: true, log_start: replica.log_end().start })
+        };
+        self.blocking(read).await
     }
 }

@@ -211,7 +211,11 @@ impl Opening<'_> {
             true => tracing::error!(partition = %found.name, "the replica cannot be used: {error}"),
             false => tracing::error!(
                 partition = %found.name,
-                "the replica is corrupt and will be copied from its leader: {error}"
+                "the replica is corrupt and will be copied from its leader: {error}; if no other replica can lead, run \
+                 raftsman kafka-leader-election --election-type unclean --topic {} --partition {}, which reads the \
+                 files again and loses nothing if the cause was a read error that has passed",
+                found.name.topic,
+                found.name.partition
             ),
         }
         let corrupt = CorruptReplica { directory: Arc::clone(self.directory), path: found.path.clone(), is_intact };

@@ -436,3 +436,36 @@ fn a_full_disk_releases_exactly_the_quarantined_records_that_the_leader_has() {
     let kept = raftsman_log::salvage(&memory, &status.quarantine[0].path, 0..99, 1 << 20).unwrap().unwrap();
     assert_eq!(kept.batches, only_copy);
 }
+
+#[test]
+fn a_full_disk_releases_the_quarantine_of_a_partition_that_has_moved_or_was_deleted() {
+    for is_deleted in [false, true] {
+        let (cluster, memory) = filled_in_memory(2, 2);
+        let directory = &cluster.manager(2).inner.directories[0];
+        let replica = cluster.manager(2).partition(AT).unwrap();
+        let now = cluster.manager(2).wall_time();
+        let create = |path: &Path, _: &_| replica.with_open_log(|log| log.copy_tail(0, path, now)).unwrap();
+        // Truncated records never count as redundant, so no other rule releases them.
+        directory
+            .quarantine
+            .add(&directory.files, (AT, &replica.topic, QuarantineKind::Truncated), now, create)
+            .unwrap();
+        if is_deleted {
+            cluster.controller.change(|image| {
+                image.topics.remove(&AT.topic_id);
+                image.topic_ids.remove("orders");
+            });
+        } else {
+            cluster.controller.change_partition(|state| {
+                state.replicas.truncate(1);
+                state.isr.retain(|id| id.0 == 1);
+            });
+            // The first segment lies wholly below this offset.
+            await_condition("the records are deleted", || cluster.manager(1).delete_records(AT, 6).is_ok());
+        }
+        memory.open(Path::new("/ballast"), OpenMode::Create).unwrap().preallocate(960 << 20).unwrap();
+        memory.set_capacity(Some(1000 << 20));
+        cluster.manager(2).core().findings.wake.notify_one();
+        await_status(&cluster, 2, |status| status.quarantine.iter().all(|entry| entry.bytes == 0));
+    }
+}

@@ -26,6 +26,9 @@ pub struct ReadRangeReply {
     /// The broker's replica is open, and no corruption of it is known.
     #[prost(bool, tag = "4")]
     pub is_intact: bool,
+    /// The log start offset of the open replica. 0 if there is none, or before release 0.4.0.
+    #[prost(int64, tag = "5")]
+    pub log_start_offset: i64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct UnreadRequest {

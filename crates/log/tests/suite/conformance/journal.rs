@@ -1,6 +1,7 @@
 //! Tests of flushes through the journal, with a fault injected at each disk operation in turn. Flushed records must
 //! survive, and a journal replay must not restore removed records.
 
+mod bad_blocks;
 mod defects;
 
 use std::collections::BTreeMap;
