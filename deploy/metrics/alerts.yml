@@ -190,12 +190,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects new {{ $labels.budget }}: raftsman health names the client and the setting"
+      - alert: RaftsmanEstablishedProducersEvicted
+        expr: increase(raftsman_established_producers_evicted_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} evicts established producers, whose retries can be written twice: raise producer.ids.max.bytes"
       - alert: RaftsmanPartitionBudgetFills
         expr: raftsman_partition_budget_used_bytes / raftsman_partition_budget_bytes > 0.75
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
+          summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics and let them expire, or raise partitions.max.bytes"
       - alert: RaftsmanFilesRunOut
         expr: process_open_fds{job="raftsman"} / process_max_fds > 0.9
         for: 5m

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::ops::Range;
+use std::time::Duration;
 
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -23,11 +24,13 @@ pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
 const CONNECTIONS: usize = 16;
 const IN_FLIGHT: usize = 8;
+const MAX_ATTEMPTS: usize = 600;
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// How many responses had each error code.
 type Outcomes = BTreeMap<i16, usize>;
 
-/// Sends the numbered requests, pipelined on several connections.
+/// Sends the numbered requests, pipelined on several connections. Retries errors that are not a budget's rejection.
 fn send<R: Request>(
     broker: &Broker,
     version: i16,
@@ -38,18 +41,30 @@ fn send<R: Request>(
     let mut streams = Vec::from_iter((0..CONNECTIONS).map(|_| wire::connect(broker.address)));
     streams.iter().for_each(|stream| stream.set_read_timeout(Some(WAIT_TIMEOUT)).expect("a timeout can be set"));
     let mut outcomes = Outcomes::new();
-    for round in Vec::from_iter(numbers).chunks(CONNECTIONS * IN_FLIGHT) {
-        for (stream, numbers) in streams.iter_mut().zip(round.chunks(IN_FLIGHT)) {
-            let frames = Vec::from_iter(numbers.iter().map(|number| frame_of_version(&request(*number), version)));
-            stream.write_all(&frames.concat()).expect("the node reads requests");
+    let mut unsent = Vec::from_iter(numbers);
+    for _ in 0..MAX_ATTEMPTS {
+        for round in std::mem::take(&mut unsent).chunks(CONNECTIONS * IN_FLIGHT) {
+            for (stream, numbers) in streams.iter_mut().zip(round.chunks(IN_FLIGHT)) {
+                let frames = Vec::from_iter(numbers.iter().map(|number| frame_of_version(&request(*number), version)));
+                stream.write_all(&frames.concat()).expect("the node reads requests");
+            }
+            for (index, number) in round.iter().enumerate() {
+                let response = wire::read_response(&mut streams[index / IN_FLIGHT]).expect("the node responds");
+                let (_, response) = decode_response::<R>(response.into(), version).expect("the response is valid");
+                match ErrorCode::from_code(error_code(response)) {
+                    error if error.is_retriable() && error != ErrorCode::ThrottlingQuotaExceeded => {
+                        unsent.push(*number)
+                    }
+                    error => *outcomes.entry(error.code()).or_default() += 1,
+                }
+            }
         }
-        for index in 0..round.len() {
-            let response = wire::read_response(&mut streams[index / IN_FLIGHT]).expect("the node responds");
-            let (_, response) = decode_response::<R>(response.into(), version).expect("the response is valid");
-            *outcomes.entry(error_code(response)).or_default() += 1;
+        if unsent.is_empty() {
+            return outcomes;
         }
+        std::thread::sleep(RETRY_BACKOFF);
     }
-    outcomes
+    panic!("{} requests keep failing with retriable errors; the others: {outcomes:?}", unsent.len())
 }
 
 /// Sends `step` requests at a time until `is_full`, and then nine times as many again.
@@ -150,7 +165,8 @@ pub fn partitions(broker: &Broker) {
             let topic = &response.topics[0];
             let names_setting = topic.error_message.as_ref().is_some_and(|text| text.contains("partitions.max.bytes"));
             assert_eq!(topic.error_code == rejected, names_setting, "{topic:?}");
-            topic.error_code
+            // An attempt that timed out may have created the topic.
+            if topic.error_code == ErrorCode::TopicAlreadyExists.code() { 0 } else { topic.error_code }
         })
     };
     let outcomes = tenfold(8, send, |outcomes| outcomes.contains_key(&rejected));

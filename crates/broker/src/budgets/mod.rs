@@ -2,6 +2,7 @@
 //!
 //! The rules are in [`ProducerBudget`] and [`Budgets`]. The controller enforces the limit on partitions.
 
+mod pool;
 mod top_clients;
 
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use raftsman_types::{Caller, ErrorCode, Principal, StateBudget};
 
 use crate::BrokerConfig;
 use crate::coordinator::RequestContext;
+use pool::{PRODUCERS, Pool, with_headroom};
 pub use top_clients::ClientName;
 use top_clients::TopClients;
 
@@ -31,7 +33,8 @@ pub struct ClientBudgets {
     pub(crate) coordinators: Arc<Budgets>,
     producer_activity: Mutex<Activity>,
     coordinator_activity: [Mutex<Activity>; Budget::ALL.len()],
-    partition_creators: Mutex<TopClients>,
+    partition_activity: Mutex<Activity>,
+    pool: Mutex<Option<Pool>>,
 }
 
 #[derive(Debug, Default)]
@@ -42,7 +45,16 @@ struct Activity {
     logged_at: Option<Instant>,
 }
 
+fn is_recent(event: Option<Instant>) -> bool {
+    event.is_some_and(|at| at.elapsed() < RECENT)
+}
+
 impl Activity {
+    fn note_rejection(&mut self) {
+        self.rejections += 1;
+        self.rejected_at = Some(Instant::now());
+    }
+
     fn may_log(&mut self) -> bool {
         let is_due = self.logged_at.is_none_or(|at| at.elapsed() >= RECENT);
         if is_due {
@@ -61,9 +73,9 @@ pub struct BudgetStatus {
     pub used: usize,
     pub limit: usize,
     pub rejections: u64,
-    /// Whether a request was rejected recently.
+    /// Whether a request was rejected, or an established producer evicted, recently.
     pub is_exceeded: bool,
-    /// The client that has recently asked for the most memory.
+    /// The client that has recently added the most, if that is a significant part of the usage.
     pub client: Option<ClientName>,
 }
 
@@ -72,17 +84,36 @@ impl ClientBudgets {
     pub(crate) fn configure(&self, config: &BrokerConfig, image: &MetadataImage) {
         let limit = |setting: Setting<i64>| {
             let given = image.broker_setting(config.node_id, setting).or_else(|| setting.value_in(&config.raw));
-            let given = given.and_then(|bytes| usize::try_from(bytes).ok()).filter(|bytes| *bytes > 0);
-            given.unwrap_or_else(|| config.memory.client_state())
+            given.and_then(|bytes| usize::try_from(bytes).ok())
         };
-        self.producers.memory.set_limit(limit(node::PRODUCER_IDS_MAX_BYTES));
-        for budget in Budget::ALL {
-            self.coordinators.set_limit(budget, limit(name_and_setting(budget).1));
+        let [transactions, groups, offsets] = Budget::ALL.map(|budget| limit(name_and_setting(budget).1));
+        let given = [transactions, groups, offsets, limit(node::PRODUCER_IDS_MAX_BYTES)];
+        let mut pool = self.pool.lock();
+        if pool.as_ref().is_none_or(|pool| pool.given != given) {
+            let limits = pool.insert(Pool::new(given, config.memory.client_state())).limits;
+            self.producers.memory.set_limit(limits[PRODUCERS]);
+            Budget::ALL.into_iter().for_each(|budget| self.coordinators.set_limit(budget, limits[budget as usize]));
+        }
+    }
+
+    /// Borrows memory for `budget` if `bytes` more would leave it little headroom. The producers' limit stays in force
+    /// even if they lend, because a flood of groups must not evict producers.
+    fn borrow_for(&self, budget: Budget, bytes: usize) {
+        let memory = |budget| self.coordinators.memory(budget);
+        if with_headroom(memory(budget).used() + bytes) > memory(budget).limit()
+            && let Some(pool) = self.pool.lock().as_mut()
+        {
+            let [transactions, groups, offsets] = Budget::ALL.map(|budget| memory(budget).used());
+            let mut used = [transactions, groups, offsets, self.producers.memory.used()];
+            used[budget as usize] += bytes;
+            pool.lend_to(budget as usize, used);
+            Budget::ALL.into_iter().for_each(|budget| memory(budget).set_limit(pool.limits[budget as usize]));
         }
     }
 
     /// Decides whether a request to a coordinator may add state.
     pub(crate) fn admit(&self, demand: &Demand, sender: &RequestContext) -> Result<(), ErrorCode> {
+        self.borrow_for(demand.budget, demand.bytes);
         let is_admitted = self.coordinators.admits(demand);
         // What a transaction adds is released when it ends, so a busy producer is not responsible for a full budget.
         let is_lasting = demand.priority != Priority::Routine || demand.budget == Budget::Groups;
@@ -93,8 +124,7 @@ impl ClientBudgets {
         let client = ClientName::new(&sender.principal, sender.client_host.trim_start_matches('/'), &sender.client_id);
         let mut activity = self.coordinator_activity[demand.budget as usize].lock();
         if !is_admitted {
-            activity.rejections += 1;
-            activity.rejected_at = Some(Instant::now());
+            activity.note_rejection();
             if activity.may_log() {
                 let (_, setting) = name_and_setting(demand.budget);
                 tracing::warn!(
@@ -106,9 +136,8 @@ impl ClientBudgets {
                 );
             }
         }
-        if client.principal != Principal::Node {
-            // The victims of a flood are rejected too, and their retries must not outweigh the flood.
-            activity.clients.add(client, if is_admitted { demand.bytes } else { 1 }, limit);
+        if is_admitted && client.principal != Principal::Node {
+            activity.clients.add(client, demand.bytes, limit);
         }
         if is_admitted { Ok(()) } else { Err(demand.error) }
     }
@@ -129,15 +158,31 @@ impl ClientBudgets {
     /// Notes that a client has created partitions through this broker.
     pub(crate) fn note_new_partitions(&self, caller: &Caller, partitions: usize) {
         if partitions > 0 && caller.principal != Principal::Node {
-            self.partition_creators.lock().add(name_of(caller), partitions, PARTITION_WINDOW);
+            self.partition_activity.lock().clients.add(name_of(caller), partitions, PARTITION_WINDOW);
         }
     }
 
-    pub(crate) fn top_partition_creator(&self) -> Option<ClientName> {
-        self.partition_creators.lock().top().cloned()
+    /// Notes that the controller has rejected a request from this broker, because of any node's partition budget.
+    pub(crate) fn note_rejected_partitions(&self) {
+        self.partition_activity.lock().note_rejection();
+    }
+
+    pub fn partition_rejections(&self) -> u64 {
+        self.partition_activity.lock().rejections
+    }
+
+    pub(crate) fn were_partitions_rejected(&self) -> bool {
+        is_recent(self.partition_activity.lock().rejected_at)
+    }
+
+    pub(crate) fn top_partition_creator(&self, image: &MetadataImage) -> Option<ClientName> {
+        let total = image.partition_counts.live + image.partition_counts.deleted;
+        self.partition_activity.lock().clients.top(total.min(PARTITION_WINDOW)).cloned()
     }
 
     pub fn status(&self) -> Vec<BudgetStatus> {
+        // Loading a shard adds state without a request.
+        Budget::ALL.into_iter().for_each(|budget| self.borrow_for(budget, 0));
         let status =
             |(name, setting): (&'static str, Setting<i64>), memory: &StateBudget, activity: &Mutex<Activity>| {
                 let activity = activity.lock();
@@ -147,12 +192,14 @@ impl ClientBudgets {
                     used: memory.used(),
                     limit: memory.limit(),
                     rejections: activity.rejections,
-                    is_exceeded: activity.rejected_at.is_some_and(|at| at.elapsed() < RECENT),
-                    client: activity.clients.top().cloned(),
+                    is_exceeded: is_recent(activity.rejected_at),
+                    client: activity.clients.top(memory.used().min(memory.limit())).cloned(),
                 }
             };
         let producers = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
-        let mut all = vec![status(producers, &self.producers.memory, &self.producer_activity)];
+        let producers = status(producers, &self.producers.memory, &self.producer_activity);
+        let mut all =
+            vec![BudgetStatus { is_exceeded: is_recent(self.producers.established_evicted_at()), ..producers }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {
             all.push(status(name_and_setting(budget), self.coordinators.memory(budget), activity));
         }

@@ -57,8 +57,10 @@ impl TopClients {
         }
     }
 
-    pub fn top(&self) -> Option<&ClientName> {
-        self.0.iter().max_by_key(|source| source.weight).map(|source| &source.client)
+    /// The heaviest client, if it accounts for at least an eighth of `total`. Weights fade and are lost in a restart.
+    pub fn top(&self, total: usize) -> Option<&ClientName> {
+        let heaviest = self.0.iter().max_by_key(|source| source.weight)?;
+        (heaviest.weight >= total / 8).then_some(&heaviest.client)
     }
 }
 
@@ -78,7 +80,8 @@ mod tests {
                 add(flood, "neighbor", 1);
                 add(&format!("host-{round}"), "other", 5);
             }
-            assert_eq!(clients.top(), Some(&ClientName::new(&Principal::anonymous(), flood, "careless")));
+            assert_eq!(clients.top(20_000), None, "most of the usage is of unknown origin");
+            assert_eq!(clients.top(2_000), Some(&ClientName::new(&Principal::anonymous(), flood, "careless")));
             assert_eq!(clients.0.len(), MAX_SOURCES);
         }
     }

@@ -68,13 +68,15 @@ fn every_path_that_adds_partitions_is_checked() {
         |world| deleted_topics::request(world, &["restore", "new", "id=1", "epoch=4"]),
         |world| world.forwarded(0, KafkaRequest::AlterLink(links::request("create", &[]))),
     ];
-    for (setting, value) in [(BUDGET, "1"), ("topic.min.replication.factor", "3"), ("topic.max.partitions", "0")] {
+    for (setting, value) in [(BUDGET, "0"), ("topic.min.replication.factor", "3"), ("topic.max.partitions", "0")] {
         let world = &mut world();
         world.run(&create(world, "gone", 1, 1));
         delete(world, "gone");
         assert_eq!(paths.map(|path| is_rejected(world, setting, path)), [false; 6]);
         set(world, ConfigResource::cluster(), setting, value);
-        assert_eq!(paths.map(|path| is_rejected(world, setting, path)), [true; 6], "{setting}");
+        // Topic policies do not apply to an undelete.
+        let expected = [true, true, true, setting == BUDGET, true, true];
+        assert_eq!(paths.map(|path| is_rejected(world, setting, path)), expected, "{setting}");
         assert!(is_rejected(world, setting, |world| world.create_topic(new_topic("new", 1, 1, &[]), true)));
         for name in ["__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas"] {
             assert!(!is_rejected(world, setting, |world| create(world, name, 50, 1)));

@@ -10,6 +10,7 @@ use raftsman_types::ErrorCode;
 
 use super::classic::Group;
 use super::consumer::consumer_group;
+use super::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use super::share::share_group;
 use super::state::consumer::JOIN_GROUP_MEMBER_EPOCH;
 use super::state::footprint::{
@@ -49,6 +50,23 @@ impl Groups {
         let held = state.bytes(id, Budget::Groups) + unstored;
         Some(Demand { budget: Budget::Groups, priority, bytes, held, error: ErrorCode::GroupMaxSizeReached })
     }
+
+    /// The memory for one offset, if the request would create a group that stores offsets.
+    pub(super) fn first_offset_demand(&self, state: &State, request: &Request) -> Option<Demand> {
+        let id = request.group_id()?;
+        let stores_offsets = match request {
+            Request::JoinGroup(join) => join.protocol_type == *CONSUMER_PROTOCOL_TYPE,
+            _ => request.may_join(),
+        };
+        let exists = state.group(id).is_some() || self.classic.get(id).is_some_and(Group::is_in_use);
+        (stores_offsets && !exists).then(|| Demand {
+            budget: Budget::Offsets,
+            priority: Priority::New,
+            bytes: GROUP_BYTES + id.len() + topic_bytes(id, "") + offset_bytes("") + ITEM_BYTES,
+            held: 0,
+            error: ErrorCode::ThrottlingQuotaExceeded,
+        })
+    }
 }
 
 fn commit_demand(state: &State, request: &OffsetCommitRequest, is_transactional: bool) -> Demand {
@@ -67,13 +85,14 @@ fn commit_demand(state: &State, request: &OffsetCommitRequest, is_transactional:
     }
     let (priority, held) = match group {
         _ if growth == 0 => (Priority::Routine, 0),
-        Some(_) => (Priority::Growth, state.bytes(id, Budget::Offsets)),
-        None => {
+        Some(group) if !group.offsets.is_empty() => (Priority::Growth, state.bytes(id, Budget::Offsets)),
+        _ => {
             growth += GROUP_BYTES + id.len();
-            (Priority::New, 0)
+            (if group.is_some() { Priority::Admitted } else { Priority::New }, 0)
         }
     };
-    let error = ErrorCode::ThrottlingQuotaExceeded;
+    // Consumers treat a quota error as fatal, but retry while the coordinator loads.
+    let error = if group.is_some() { ErrorCode::CoordinatorLoadInProgress } else { ErrorCode::ThrottlingQuotaExceeded };
     Demand { budget: Budget::Offsets, priority, bytes: growth.max(pending), held, error }
 }
 

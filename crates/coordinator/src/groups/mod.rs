@@ -141,6 +141,10 @@ impl Machine for Groups {
         self.demand_of(state, origin, request)
     }
 
+    fn expected_demand(&self, state: &State, request: &Request) -> Option<Demand> {
+        self.first_offset_demand(state, request)
+    }
+
     /// Builds the in-memory state of all stored groups. Each member's session timeout starts now.
     fn load(ctx: &mut EventContext<'_>) -> Groups {
         let mut groups = Groups::default();

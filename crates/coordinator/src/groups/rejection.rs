@@ -1,7 +1,7 @@
 use raftsman_protocol::messages::describe_groups::DescribedGroup;
 use raftsman_protocol::messages::heartbeat::HeartbeatResponse;
 use raftsman_protocol::messages::leave_group::LeaveGroupResponse;
-use raftsman_settings::node::GROUPS_MAX_BYTES;
+use raftsman_settings::node::{GROUPS_MAX_BYTES, OFFSETS_MAX_BYTES};
 use raftsman_types::ErrorCode;
 
 use super::classic::{rejected_join, rejected_sync};
@@ -13,10 +13,11 @@ use super::{Reply, Request, streams};
 impl Request {
     /// The response to a request that failed as a whole.
     pub fn rejection(&self, version: i16, error: ErrorCode) -> Reply {
+        let setting = if error == ErrorCode::ThrottlingQuotaExceeded { OFFSETS_MAX_BYTES } else { GROUPS_MAX_BYTES };
         let error = self.expected_error(error);
         // A group that has too many members responds by itself, so here the error means that the budget is exhausted.
         let message = (error == ErrorCode::GroupMaxSizeReached)
-            .then(|| format!("The coordinator has no room for more groups or members ({GROUPS_MAX_BYTES}).").into());
+            .then(|| format!("The coordinator has no room for more groups or members ({setting}).").into());
         match self {
             Request::JoinGroup(request) => Reply::JoinGroup(rejected_join(version, error, request.member_id.clone())),
             Request::SyncGroup(_) => Reply::SyncGroup(rejected_sync(error)),
@@ -62,6 +63,17 @@ impl Request {
         }
     }
 
+    /// Whether members join a group with this kind of request.
+    pub(super) fn may_join(&self) -> bool {
+        matches!(
+            self,
+            Request::JoinGroup(_)
+                | Request::ConsumerGroupHeartbeat(..)
+                | Request::ShareGroupHeartbeat(_)
+                | Request::StreamsGroupHeartbeat(..)
+        )
+    }
+
     /// Maps an error code to a code that consumers expect from this API, because consumers treat unexpected errors as
     /// fatal.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
@@ -74,6 +86,7 @@ impl Request {
             (Request::OffsetFetch(_) | Request::StableOffsetFetch(_), ErrorCode::CoordinatorNotAvailable) => {
                 ErrorCode::NotCoordinator
             }
+            (_, ErrorCode::ThrottlingQuotaExceeded) if self.may_join() => ErrorCode::GroupMaxSizeReached,
             (_, error) => error,
         }
     }

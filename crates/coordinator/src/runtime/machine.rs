@@ -50,6 +50,12 @@ pub trait Machine: Debug + Sized + Send + 'static {
         None
     }
 
+    /// Estimates the least memory that the client will need soon after this request. It is better to reject a client
+    /// before it has done any work.
+    fn expected_demand(&self, _state: &Self::State, _request: &Self::Request) -> Option<Demand> {
+        None
+    }
+
     /// Creates the state machine after a partition is loaded. This method may set timers, but must not write records or
     /// send anything. To repeat a call that the previous coordinator left unfinished, set a timer that sends it.
     fn load(ctx: &mut EventContext<'_, Self>) -> Self;

@@ -123,8 +123,12 @@ impl<M: Machine> Shard<M> {
     }
 
     /// Returns the memory that a request would add, if any. The driver rejects the request unless [`Budgets::admits`] it.
+    /// If the [expected demand](Machine::expected_demand) does not fit, that is returned instead.
     pub fn demand(&self, origin: &Origin, request: &M::Request) -> Option<Demand> {
-        self.machine.demand(self.stored.state(), origin, request).filter(|demand| demand.bytes > 0)
+        let state = self.stored.state();
+        let demand = self.machine.demand(state, origin, request).filter(|demand| demand.bytes > 0)?;
+        let unmet = self.machine.expected_demand(state, request).filter(|expected| !self.budgets.admits(expected));
+        Some(unmet.unwrap_or(demand))
     }
 
     fn update_charges(&mut self) {

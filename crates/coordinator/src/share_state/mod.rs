@@ -182,12 +182,13 @@ impl Machine for ShareState {
         Some((Budget::Offsets, record.key.bytes() + batches * size_of::<StateBatch>()))
     }
 
+    /// New share partitions may use the reserve, because the group coordinator has already admitted their group.
     /// Writes are always admitted, because the partition leader limits the records in flight.
     fn demand(&self, state: &State, _origin: &Origin, request: &Request) -> Option<Demand> {
         let creates = matches!(request.action, Action::Initialize { .. } | Action::Read { .. });
         (creates && !state.contains_key(&request.key)).then(|| Demand {
             budget: Budget::Offsets,
-            priority: Priority::New,
+            priority: Priority::Admitted,
             bytes: request.key.bytes(),
             held: 0,
             error: ErrorCode::ThrottlingQuotaExceeded,

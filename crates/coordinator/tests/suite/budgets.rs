@@ -87,7 +87,7 @@ fn every_flood_of_groups_or_offsets_is_stopped_and_released() {
         config.share.max_size = usize::MAX;
         let mut bench: Bench = limited(config);
         let percent = allocated_percent(&mut bench, |bench| _ = flood(line, |line| send(bench, line)));
-        let most = if line.contains("g{}") { LIMIT } else { LIMIT / 2 + RESERVE / 4 };
+        let most = if line.contains("g{}") { LIMIT } else { LIMIT + RESERVE * 3 / 8 };
         assert!((LIMIT * 9 / 10..most * 6 / 5).contains(&used(&bench)), "{line}: {}", used(&bench));
 
         bench.end_transaction(ProducerId(1), TransactionEnd::Aborted);
@@ -122,7 +122,7 @@ fn an_established_group_works_during_floods_and_far_above_the_budget() {
     set_limits(&bench, 2 * RESERVE);
     for (line, error) in [
         ("commit g{} offsets=t-0:1 metadata={long}", ErrorCode::ThrottlingQuotaExceeded),
-        ("commit g{} offsets=t-1:1 metadata={long}", ErrorCode::ThrottlingQuotaExceeded),
+        ("commit g{} offsets=t-1:1 metadata={long}", ErrorCode::CoordinatorLoadInProgress),
         ("beat g{} member=a{long} topics=t", ErrorCode::GroupMaxSizeReached),
         ("beat g1 member=m{}{long} topics=t", ErrorCode::GroupMaxSizeReached),
     ] {
@@ -138,6 +138,31 @@ fn an_established_group_works_during_floods_and_far_above_the_budget() {
     work(&mut bench);
     assert_eq!(send(&mut bench, "commit app offsets=t-1:1"), Ok(()));
     assert_eq!(send(&mut bench, "commit new offsets=t-1:1"), Err(ErrorCode::ThrottlingQuotaExceeded));
+}
+
+#[test]
+fn groups_that_join_before_they_commit_leave_the_reserve_to_established_groups() {
+    let mut bench: Bench = limited(CoordinatorConfig::default());
+    bench.budgets.set_limit(Budget::Groups, usize::MAX);
+    assert_eq!(send(&mut bench, "commit app offsets=t-0:1"), Ok(()));
+    for number in 1..400 {
+        assert_eq!(send(&mut bench, &format!("beat g{number} member=a topics=t")), Ok(()));
+        assert_eq!(send(&mut bench, &format!("beat g{number} member=a epoch=-1")), Ok(()));
+    }
+    let error = flood("commit g{} offsets=t-0:1 metadata={long}", |line| send(&mut bench, line));
+    assert_eq!(error, ErrorCode::CoordinatorLoadInProgress);
+    assert!((LIMIT..=LIMIT + RESERVE / 4).contains(&bench.budgets.memory(Budget::Offsets).used()));
+    for line in
+        ["commit app offsets=t-1:1,t-2:1 metadata={long}", "commit-in app offsets=t-3:1", "beat app member=a topics=t"]
+    {
+        assert_eq!(send(&mut bench, line), Ok(()), "{line}");
+    }
+    assert_eq!(send(&mut bench, "join new v=5 protocols=range:A"), Err(ErrorCode::ThrottlingQuotaExceeded));
+    for line in ["beat new member=a topics=t", "share-beat new member=a topics=t", "thread new member=a reads=t"] {
+        let error = send(&mut bench, line).expect_err(line);
+        let reply = Line::parse(line).request().expect("a request").rejection(1, error);
+        assert!(format!("{reply:?}").contains("offsets.max.bytes"), "{reply:?}");
+    }
 }
 
 #[test]
@@ -174,4 +199,5 @@ fn only_new_share_partitions_are_rejected() {
     let read = |leader_epoch| Action::Read { leader_epoch };
     assert_eq!(flood("g{}", |group| send(group, read(1))), ErrorCode::ThrottlingQuotaExceeded);
     assert_eq!([send("g1", read(2)), send("g1", Action::Delete), send("h1", read(1))], [Ok(()); 3]);
+    assert!(used(&bench) > LIMIT, "admitted groups use the reserve");
 }

@@ -5,8 +5,8 @@ use raftsman_net::NetworkMetrics;
 
 use super::page::{Label, Page};
 use super::table::{
-    FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_REJECTIONS, MEMORY_BUDGET_USED,
-    MEMORY_LIMIT, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
+    ESTABLISHED_PRODUCERS_EVICTED, FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_REJECTIONS,
+    MEMORY_BUDGET_USED, MEMORY_LIMIT, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
 };
 use crate::memory::{PROXY_REQUESTS, RESPONSES};
 
@@ -16,6 +16,8 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     let mut budgets = vec![
         ("requests", sizes.requests, networks.iter().map(|network| network.request_bytes()).sum()),
         ("responses", responses.limit(), responses.used()),
+        ("receive_buffers", sizes.receive_buffers, networks.iter().map(|network| network.receive_buffer_bytes()).sum()),
+        ("pinned_pages", sizes.pinned_pages, broker.config.zero_copy.pinned_bytes()),
         ("recent_batches", sizes.recent_batches, recent_batches),
         ("pending_appends", sizes.pending_appends, pending_appends),
         ("replication", sizes.replication, broker.replicas.extra_credit_bytes()),
@@ -37,7 +39,9 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     for budget in &client_state {
         page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text(budget.name)], budget.rejections);
     }
+    page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text("partitions")], broker.config.budgets.partition_rejections());
     page.value(&PRODUCER_IDS_EVICTED, broker.config.budgets.producers.evicted.get());
+    page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.config.budgets.producers.evicted_established.get());
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
     page.value(&FETCH_ZERO_COPY_BYTES, responses.zero_copy_bytes.get());
     page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());

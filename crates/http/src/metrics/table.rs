@@ -78,7 +78,8 @@ metrics! {
         MEMORY_LIMIT = Gauge "raftsman_memory_limit_bytes" []
             "Memory that the broker may use: the machine's, or the limit of its cgroup or process if that is lower.";
         MEMORY_BUDGET = Gauge "raftsman_memory_budget_bytes" ["budget"]
-            "Size of a memory budget: `requests`, `responses`, `recent_batches`, `pending_appends`, `remote_cache`, \
+            "Size of a memory budget: `requests`, `responses`, `receive_buffers`, `pinned_pages`, \
+             `recent_batches`, `pending_appends`, `remote_cache`, \
              `replication`, `http_responses`, `proxy_requests`, `producer_ids`, `transactional_ids`, `groups` or \
              `offsets`.";
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
@@ -87,6 +88,8 @@ metrics! {
             "Requests rejected because they did not fit a budget for client state.";
         PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
             "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
+        ESTABLISHED_PRODUCERS_EVICTED = Counter "raftsman_established_producers_evicted_total" []
+            "Evicted producer IDs that had written more than one batch to the partition.";
         PARTITION_BUDGET = Gauge "raftsman_partition_budget_bytes" []
             "The `partitions.max.bytes` in force on this broker or controller.";
         PARTITION_BUDGET_USED = Gauge "raftsman_partition_budget_used_bytes" []

@@ -3,8 +3,9 @@
 //! Producers are evicted rather than rejected, because a follower and a restarting broker have to accept whatever the
 //! log contains. New and established producers have separate allowances, so that neither kind can displace the other.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 
 use raftsman_types::{BudgetCharge, Counter, StateBudget};
 
@@ -42,6 +43,9 @@ pub struct ProducerBudget {
     pub memory: Arc<StateBudget>,
     /// Producers that logs have evicted to stay within the budget.
     pub evicted: Counter,
+    /// The evicted producers that were established.
+    pub evicted_established: Counter,
+    established_evicted_at: Mutex<Option<Instant>>,
     new: AtomicUsize,
     established: AtomicUsize,
     logs_with_producers: AtomicUsize,
@@ -55,6 +59,11 @@ impl ProducerBudget {
         let opened = open();
         self.opening_logs.fetch_sub(count, Ordering::Relaxed);
         opened
+    }
+
+    /// When a log last evicted an established producer.
+    pub fn established_evicted_at(&self) -> Option<Instant> {
+        *self.established_evicted_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether it is time to apply [`ProducerBudget::fair_limits`] to all logs.
@@ -136,8 +145,12 @@ impl ProducerCharge {
     }
 
     pub(crate) fn evict(&mut self, producers: &mut ProducerState, limits: ProducerCounts) {
-        let before = producers.len();
+        let (before, established) = (producers.len(), producers.counts().established);
         producers.evict(limits);
+        if producers.counts().established < established {
+            self.budget.evicted_established.add((established - producers.counts().established) as u64);
+            *self.budget.established_evicted_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        }
         self.budget.evicted.add((before - producers.len()) as u64);
         self.set(producers.counts(), producers.len());
     }

@@ -75,9 +75,14 @@ impl MetadataImage {
         Footprint { topics, partitions: counts.live + counts.deleted, replicas }.bytes()
     }
 
+    /// The part of every node's [`partition_bytes`](Self::partition_bytes) that retained deleted topics take.
+    pub fn deleted_partition_bytes(&self) -> u64 {
+        Footprint { topics: self.deleted_topics.len(), partitions: self.partition_counts.deleted, replicas: 0 }.bytes()
+    }
+
     /// The `partitions.max.bytes` in force for a node with these limits, or `None` if it is unknown.
     pub fn partition_budget(&self, node: BrokerId, limits: NodeLimits) -> Option<u64> {
-        let dynamic = self.broker_setting(node, node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes > 0);
+        let dynamic = self.broker_setting(node, node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes >= 0);
         dynamic.map(i64::unsigned_abs).or(limits.partition_bytes)
     }
 

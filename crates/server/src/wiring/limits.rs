@@ -4,7 +4,7 @@ use raftsman_settings::node;
 
 /// Returns the limits on new partitions that this node reports to the active controller.
 pub(super) fn node_limits(settings: &Settings, memory_limit: Option<usize>) -> NodeLimits {
-    let given = settings.get(node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes > 0).map(i64::unsigned_abs);
+    let given = settings.get(node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes >= 0).map(i64::unsigned_abs);
     NodeLimits {
         partition_bytes: given.or(memory_limit.map(|limit| limit as u64 / 3)),
         min_replication_factor: settings.get(node::TOPIC_MIN_REPLICATION_FACTOR),

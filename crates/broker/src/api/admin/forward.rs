@@ -39,6 +39,11 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
         0
     }
 
+    /// Whether the controller has rejected a part of the request because of `partitions.max.bytes`.
+    fn exceeded_budget(&self, _response: &Self::Response) -> bool {
+        false
+    }
+
     /// Converts the request to the `Administer` format that older controllers understand. Returns `None` if that format
     /// cannot express the request.
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -112,6 +117,9 @@ pub(crate) async fn ask<R: Forwarded>(
             Err(rejection) => return Ok(Err(rejection)),
         };
     state.config().budgets.note_new_partitions(caller, request.created_partitions(&response));
+    if request.exceeded_budget(&response) {
+        state.config().budgets.note_rejected_partitions();
+    }
     let left = deadline.saturating_duration_since(Instant::now()).max(MIN_TIMEOUT);
     if !state.metadata().wait_for_version(metadata_version, left).await {
         tracing::warn!(metadata_version, "a change is committed, but this broker's metadata lags behind it");

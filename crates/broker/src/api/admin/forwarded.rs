@@ -34,6 +34,7 @@ use raftsman_protocol::messages::update_features::{
 };
 use raftsman_rpc::controller::OperationResult;
 use raftsman_rpc::controller::administer_request::Operation;
+use raftsman_settings::node::PARTITIONS_MAX_BYTES;
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::cordons::{self, NewValue};
@@ -94,11 +95,24 @@ fn outcome(result: OperationResult) -> (i16, Option<Str>) {
     (code, Some(Str::from(result.error_message)).filter(|message| !message.is_empty()))
 }
 
+/// The topic policies use the same error code, so only the message identifies the budget.
+fn is_over_budget(code: i16, message: Option<&Str>) -> bool {
+    code == ErrorCode::PolicyViolation.code() && message.is_some_and(|text| text.contains(PARTITIONS_MAX_BYTES.name()))
+}
+
 impl Forwarded for CreateTopicsRequest {
+    fn exceeded_budget(&self, response: &CreateTopicsResponse) -> bool {
+        !self.validate_only && response.topics.iter().any(|it| is_over_budget(it.error_code, it.error_message.as_ref()))
+    }
+
     fn created_partitions(&self, response: &CreateTopicsResponse) -> usize {
         let topics = self.topics.iter().zip(&response.topics);
         let created = topics.filter(|(_, result)| result.error_code == 0 && !self.validate_only);
-        created.map(|(topic, _)| topic.assignments.len().max(topic.num_partitions.max(1) as usize)).sum()
+        created
+            .map(|(topic, result)| {
+                topic.assignments.len().max(topic.num_partitions.max(result.num_partitions).max(1) as usize)
+            })
+            .sum()
     }
 
     fn timeout_ms(&self) -> i32 {
@@ -151,6 +165,11 @@ impl Forwarded for DeleteTopicsRequest {
 }
 
 impl Forwarded for CreatePartitionsRequest {
+    fn exceeded_budget(&self, response: &CreatePartitionsResponse) -> bool {
+        !self.validate_only
+            && response.results.iter().any(|it| is_over_budget(it.error_code, it.error_message.as_ref()))
+    }
+
     fn created_partitions(&self, response: &CreatePartitionsResponse) -> usize {
         let topics = self.topics.iter().zip(&response.results);
         let grown = topics.filter(|(_, result)| result.error_code == 0 && !self.validate_only);

@@ -74,12 +74,15 @@ fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
         ..filled_by(status.client)
     });
     let (image, config) = (ctx.state.metadata.load(), &ctx.state.config);
+    let used = image.partition_bytes(config.node_id);
+    let name = if image.deleted_partition_bytes() > used / 4 { "retained_partitions" } else { "partitions" };
     let partitions = image.partition_budget(config.node_id, config.limits).map(|limit| DescribedBudget {
-        name: "partitions".into(),
+        name: name.into(),
         setting: PARTITIONS_MAX_BYTES.name().into(),
-        used: image.partition_bytes(config.node_id) as i64,
+        used: used as i64,
         limit: i64::try_from(limit).unwrap_or(i64::MAX),
-        ..filled_by(budgets.top_partition_creator())
+        is_exceeded: budgets.were_partitions_rejected(),
+        ..filled_by(budgets.top_partition_creator(&image))
     });
     memory.chain(partitions).collect()
 }

@@ -303,6 +303,9 @@ impl Fetch<'_> {
 /// Maps an error to one that share consumers know, because an unknown error makes `poll` throw and ends the
 /// application. Returns `None` if the share coordinator is temporarily unavailable. The member then gets no error and
 /// fetches again.
+///
+/// A full `offsets.max.bytes` is meant to make `poll` throw. The start offset cannot be stored, so a group that waited
+/// would silently skip the records that are written meanwhile.
 fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     match error {
         ErrorCode::NotCoordinator
@@ -310,7 +313,6 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::NetworkException
         | ErrorCode::RequestTimedOut
-        | ErrorCode::ThrottlingQuotaExceeded
         | ErrorCode::NotEnoughReplicas
         | ErrorCode::NotEnoughReplicasAfterAppend => None,
         ErrorCode::CorruptMessage
@@ -318,6 +320,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
         | ErrorCode::KafkaStorageError
         | ErrorCode::NotLeaderOrFollower
         | ErrorCode::OffsetNotAvailable
+        | ErrorCode::ThrottlingQuotaExceeded
         | ErrorCode::TopicAuthorizationFailed
         | ErrorCode::UnknownLeaderEpoch
         | ErrorCode::UnknownTopicId
@@ -389,6 +392,7 @@ mod tests {
     fn share_consumers_get_only_errors_that_they_know() {
         assert_eq!(known_error(ErrorCode::CoordinatorNotAvailable), None);
         assert_eq!(known_error(ErrorCode::NotLeaderOrFollower), Some(ErrorCode::NotLeaderOrFollower));
+        assert_eq!(known_error(ErrorCode::ThrottlingQuotaExceeded), Some(ErrorCode::ThrottlingQuotaExceeded));
         assert_eq!(known_error(ErrorCode::OffsetOutOfRange), Some(ErrorCode::UnknownServerError));
     }
 }

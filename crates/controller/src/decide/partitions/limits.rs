@@ -49,13 +49,12 @@ impl<'a> Limits<'a> {
         self.check_budgets(metadata, added.iter().flatten())
     }
 
-    /// Checks an undelete. The metadata of a deleted topic already counts against the budgets.
+    /// Checks an undelete. Topic policies do not apply to existing data, and the metadata of a deleted topic already
+    /// counts against the budgets.
     pub fn check_undelete(&self, name: &str, topic: &TopicImage) -> Result<(), RequestError> {
         if is_exempt(name) && topic.partitions.len() <= MAX_EXEMPT_PARTITIONS {
             return Ok(());
         }
-        self.check_partition_count(name, topic.partitions.len())?;
-        self.check_replication_factor(name, topic.partitions.values().map(|state| target_replicas(state).len()))?;
         self.check_budgets(Footprint::default(), topic.partitions.values().flat_map(|state| &state.replicas))
     }
 
@@ -120,15 +119,16 @@ impl<'a> Limits<'a> {
             if added > 0
                 && let Some(budget) = self.image.partition_budget(*id, *limits).filter(|budget| needed > *budget)
             {
-                let retained = match self.image.partition_counts.deleted {
-                    0 => String::new(),
-                    count => {
-                        format!(" {count} deleted partitions count in part until {DELETED_TOPIC_RETENTION_MS} ends.")
-                    }
+                let retained = self.image.deleted_partition_bytes();
+                let remedy = match needed - retained <= budget {
+                    true => format!(
+                        "Deleted topics take {retained} bytes until {DELETED_TOPIC_RETENTION_MS} ends. Wait for that"
+                    ),
+                    false => "Delete topics".to_owned(),
                 };
                 return violation(format!(
                     "Node {id} would need {needed} bytes for partitions, but its {PARTITIONS_MAX_BYTES} is {budget}. \
-                     Delete topics, give the node more memory, or raise the setting.{retained}"
+                     {remedy}, give the node more memory, or raise the setting."
                 ));
             }
         }

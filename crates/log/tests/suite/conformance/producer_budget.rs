@@ -117,6 +117,23 @@ fn run(steps: Vec<Step>) {
     }
 }
 
+#[test]
+fn evictions_of_established_producers_are_reported_separately() {
+    for batches in [1, 2] {
+        let mut broker = Broker::new();
+        for producer in 0..40 {
+            for sequence in 0..batches {
+                broker.logs[0].append(producer_batch(producer, 0, sequence, 1), 0);
+            }
+        }
+        broker.budget.memory.set_limit(16 * PRODUCER_BYTES);
+        broker.housekeeping();
+        assert!(broker.budget.evicted.get() > 0);
+        assert_eq!(broker.budget.evicted_established.get() > 0, batches == 2);
+        assert_eq!(broker.budget.established_evicted_at().is_some(), batches == 2);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 24, ..ProptestConfig::default() })]
 
