@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use raftsman_types::Counter;
 
 use crate::connection::byte_budget::ByteBudget;
+use crate::connection::receive_buffer::ReceiveBudget;
 use crate::dispatcher::Peer;
 use crate::log_rate::SharedLogLimiter;
 
@@ -13,6 +14,7 @@ use crate::log_rate::SharedLogLimiter;
 #[derive(Debug)]
 pub struct NetworkMetrics {
     requests: Arc<ByteBudget>,
+    receive_buffers: Arc<ReceiveBudget>,
     listeners: Mutex<BTreeMap<Arc<str>, Arc<ListenerMetrics>>>,
 }
 
@@ -48,13 +50,18 @@ impl ListenerMetrics {
 }
 
 impl NetworkMetrics {
-    pub(crate) fn new(requests: Arc<ByteBudget>) -> NetworkMetrics {
-        NetworkMetrics { requests, listeners: Mutex::default() }
+    pub(crate) fn new(requests: Arc<ByteBudget>, receive_buffers: Arc<ReceiveBudget>) -> NetworkMetrics {
+        NetworkMetrics { requests, receive_buffers, listeners: Mutex::default() }
     }
 
     /// The bytes of memory used by the requests that are being received or handled.
     pub fn request_bytes(&self) -> usize {
         self.requests.used()
+    }
+
+    /// The capacity of all receive buffers beyond their initial size.
+    pub fn receive_buffer_bytes(&self) -> usize {
+        self.receive_buffers.used()
     }
 
     /// All listeners by name.

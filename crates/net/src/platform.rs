@@ -39,6 +39,7 @@ mod linux {
     use std::os::fd::AsRawFd;
     use std::{io, ptr};
 
+    use rustix::io::retry_on_intr;
     use rustix::process::{DumpableBehavior, Pid, WaitOptions, set_dumpable_behavior, waitpid};
     use socket2::SockRef;
     use tokio::net::TcpStream;
@@ -66,16 +67,25 @@ mod linux {
 
     /// Runs `call`, which may only make system calls, in a child process. A process cannot read its own filter.
     fn succeeds_in_child(call: fn() -> bool) -> bool {
+        // The result comes through a pipe, because a process that ignores `SIGCHLD` gets no exit status.
+        let Ok((reader, writer)) = io::pipe() else { return false };
         // SAFETY: the child only makes system calls, so it needs no lock that another thread may have held.
         let child = unsafe { libc::fork() };
         if child == 0 {
             // A child that the filter kills must not leave a core dump.
-            let has_succeeded = set_dumpable_behavior(DumpableBehavior::NotDumpable).is_ok() && call();
+            let has_succeeded = set_dumpable_behavior(DumpableBehavior::NotDumpable).is_ok()
+                && call()
+                && rustix::io::write(&writer, &[1]).is_ok();
             // SAFETY: the call takes no pointers and runs no exit handlers.
             unsafe { libc::_exit(i32::from(!has_succeeded)) }
         }
-        let wait = || waitpid(Pid::from_raw(child), WaitOptions::empty());
-        child > 0 && matches!(rustix::io::retry_on_intr(wait), Ok(Some((_, status))) if status.exit_status() == Some(0))
+        drop(writer);
+        if child > 0
+            && let Err(error) = retry_on_intr(|| waitpid(Pid::from_raw(child), WaitOptions::empty()))
+        {
+            tracing::debug!("the child that tried a system call has no exit status: {error}");
+        }
+        retry_on_intr(|| rustix::io::read(&reader, &mut [0_u8])) == Ok(1)
     }
 
     /// The bytes in a socket's send buffer that the peer has not acknowledged.
@@ -91,28 +101,36 @@ mod linux {
         SockRef::from(socket).set_tcp_notsent_lowat(bytes)
     }
 
-    /// Gives the receive buffer a fixed size.
-    pub(crate) fn fix_receive_buffer(socket: &TcpStream, bytes: usize) -> io::Result<()> {
-        // Linux doubles the value.
-        SockRef::from(socket).set_recv_buffer_size(bytes / 2)
-    }
-
-    /// Returns a fixed receive buffer to its earlier size, and to automatic tuning. Before Linux 5.14 the size stays
-    /// fixed, and is limited by `net.core.rmem_max`.
-    pub(crate) fn restore_receive_buffer(socket: &TcpStream, bytes: usize) -> io::Result<()> {
+    /// Gives the receive buffer at least 7/8 of this size, as far as `net.ipv4.tcp_rmem` allows, and turns automatic
+    /// tuning off or on. Before Linux 5.14 the size is always fixed, and is limited by `net.core.rmem_max`.
+    pub(crate) fn resize_receive_buffer(socket: &TcpStream, bytes: usize, is_fixed: bool) -> io::Result<()> {
         const SO_BUF_LOCK: i32 = 72;
+        const SOCK_RCVBUF_LOCK: i32 = 2;
+        const STEPS: usize = 32;
         let set = |option: i32, value: i32| {
             // SAFETY: the call reads the four bytes of `value`, and the descriptor is open as long as `socket`.
             let result =
                 unsafe { libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, option, (&raw const value).cast(), 4) };
             if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
         };
-        fix_receive_buffer(socket, bytes)?;
-        set(SO_BUF_LOCK, 0)?;
+        let options = SockRef::from(socket);
+        // Linux doubles the value.
+        let set_size = || options.set_recv_buffer_size(bytes / 2);
+        if options.recv_buffer_size()? > bytes {
+            set_size()?;
+        }
+        if set(SO_BUF_LOCK, 0).is_err() {
+            return set_size();
+        }
         // Automatic tuning only reacts to a higher throughput than ever before. A low-water mark makes the kernel grow
-        // the buffer immediately, regardless of `net.core.rmem_max`.
-        set(libc::SO_RCVLOWAT, (bytes / 2) as i32)?;
-        set(libc::SO_RCVLOWAT, 1)
+        // the buffer immediately, regardless of `net.core.rmem_max`. The mark rises in steps, because the kernel adds an
+        // overhead that depends on the network device.
+        let is_too_small = || options.recv_buffer_size().is_ok_and(|size| size < bytes / 8 * 7);
+        let grown = (1..=STEPS)
+            .take_while(|_| is_too_small())
+            .try_for_each(|step| set(libc::SO_RCVLOWAT, (bytes / STEPS * step) as i32));
+        set(libc::SO_RCVLOWAT, 1)?;
+        set(SO_BUF_LOCK, if is_fixed { SOCK_RCVBUF_LOCK } else { 0 }).and(grown)
     }
 }
 
@@ -135,9 +153,7 @@ mod portable {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    pub(crate) fn fix_receive_buffer(_socket: &TcpStream, _bytes: usize) -> io::Result<()> {
+    pub(crate) fn resize_receive_buffer(_socket: &TcpStream, _bytes: usize, _is_fixed: bool) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
-
-    pub(crate) use fix_receive_buffer as restore_receive_buffer;
 }

@@ -110,7 +110,7 @@ impl DirectoriesError {
 /// A node's data directories. All but the failed ones are formatted, checked and locked.
 #[derive(Debug, Default)]
 pub struct Directories {
-    zero_copy: Arc<ZeroCopy>,
+    pub(crate) zero_copy: Arc<ZeroCopy>,
     node_id: i32,
     formatted: Vec<(PathBuf, MetaProperties)>,
     failed: Vec<PathBuf>,

@@ -94,7 +94,9 @@ impl Server {
         let broker = match config.roles.broker {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
-                let broker = BrokerConfig { remote, ..broker_config(&config, &security, directories.cluster_id())? };
+                let zero_copy = directories.zero_copy.clone();
+                let broker =
+                    BrokerConfig { remote, zero_copy, ..broker_config(&config, &security, directories.cluster_id())? };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
                 Some(Broker::start(broker, locked, sockets, raftsman_data_path::handlers())?)

@@ -43,10 +43,9 @@ impl Cgroup {
         if let Some(v1) = own("memory") {
             return Cgroup::below(&v1, bytes, "memory.limit_in_bytes", "memory.swappiness");
         }
-        // In v2, only the root can have both processes and children with limits. Elsewhere, the group is a sibling.
-        let v2 = own("")?;
-        let parent = v2.parent().filter(|parent| parent.starts_with(CGROUPS)).unwrap_or(&v2);
-        Cgroup::below(parent, bytes, "memory.max", "memory.swap.max")
+        // In v2, only the root can have both processes and children with limits, so this fails elsewhere. A sibling
+        // would work, but would escape the limits and the cleanup of the job that runs the tests.
+        Cgroup::below(&own("")?, bytes, "memory.max", "memory.swap.max")
     }
 
     fn below(parent: &Path, bytes: usize, limit_file: &str, swap_file: &str) -> Option<Cgroup> {

@@ -67,7 +67,7 @@ fn slow_consumers(broker: &Broker) {
     let mut consumers = Vec::from_iter((0..CONSUMERS).rev().map(|own| Consumer::of(broker, own..own + 1)));
     let began = Instant::now();
     for tick in 1_u32.. {
-        consumers.iter_mut().for_each(|consumer| consumer.read(50_000));
+        consumers.iter_mut().for_each(|consumer| consumer.read_or_reconnect(broker, 50_000));
         if consumers.iter().all(|consumer| consumer.records() == BATCHES) {
             break;
         }

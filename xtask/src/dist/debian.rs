@@ -25,8 +25,7 @@ ProtectSystem=full
 PrivateTmp=true
 # ProtectHome, ProtectSystem=strict and RestrictSUIDSGID would limit where log.dirs and keystores can be.
 NoNewPrivileges=true
-# For a port below 1024, also set AmbientCapabilities=CAP_NET_BIND_SERVICE.
-CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+# For a port below 1024, set AmbientCapabilities=CAP_NET_BIND_SERVICE.
 PrivateDevices=true
 ProtectClock=true
 ProtectControlGroups=true
@@ -42,9 +41,8 @@ RestrictNamespaces=true
 RestrictRealtime=true
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
-SystemCallFilter=~@privileged @resources
-# Optional: for zero-copy reads, and for the lower priority of TLS handshakes.
-SystemCallFilter=mincore setpriority
+# Optional: for zero-copy reads.
+SystemCallFilter=mincore
 SystemCallErrorNumber=EPERM
 
 [Install]

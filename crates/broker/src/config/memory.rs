@@ -7,7 +7,7 @@ pub struct MemoryBudgets {
     pub requests: usize,
     /// `queued.max.response.bytes`.
     pub responses: usize,
-    /// Requests that wait in the kernel's receive buffers.
+    /// The capacity of the kernel's receive buffers beyond their initial size.
     pub receive_buffers: usize,
     /// Page cache that zero-copy responses keep the kernel from reclaiming.
     pub pinned_pages: usize,
@@ -50,7 +50,9 @@ impl MemoryBudgets {
     /// The sum of the buffers that every broker has.
     pub fn buffers(&self) -> usize {
         let logs = [self.recent_batches, self.pending_appends, self.replication, self.compaction];
-        let network = [self.requests, self.responses, self.http_responses, self.receive_buffers, self.pinned_pages];
+        // Further pinned pages come out of the page cache, which a node of that size has anyway.
+        let pinned_pages = self.pinned_pages.min(self.limit.map_or(usize::MAX, |limit| (limit / 32).max(4 * MIB)));
+        let network = [self.requests, self.responses, self.http_responses, self.receive_buffers, pinned_pages];
         network.into_iter().chain(logs).fold(0, usize::saturating_add)
     }
 
@@ -68,7 +70,7 @@ impl MemoryBudgets {
             requests: (3 * part(16, 1, 512)).clamp(16 * MIB, 512 * MIB),
             responses: part(8, 8, 512),
             receive_buffers: part(32, 4, 4096),
-            pinned_pages: part(32, 4, 4096),
+            pinned_pages: part(if limit >= Some(1024 * MIB) { 8 } else { 32 }, 4, 4096),
             recent_batches: batches(512),
             pending_appends: batches(256),
             replication: part(32, 1, 512),

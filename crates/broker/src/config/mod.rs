@@ -127,6 +127,8 @@ pub struct BrokerConfig {
     /// The topics that have consumer lag metrics.
     pub lag_topics: NameFilter,
     pub memory: MemoryBudgets,
+    /// The zero-copy state of the log directories, which counts the pinned pages.
+    pub zero_copy: Arc<raftsman_log::fs::ZeroCopy>,
     /// The budgets for client state, which the replicas and the coordinators share.
     pub budgets: Arc<crate::budgets::ClientBudgets>,
     pub limits: raftsman_metadata::NodeLimits,
@@ -205,6 +207,7 @@ impl BrokerConfig {
             lag_groups: NameFilter::default(),
             lag_topics: NameFilter::default(),
             memory: MemoryBudgets::within(None),
+            zero_copy: Arc::default(),
             budgets: Arc::default(),
             limits: raftsman_metadata::NodeLimits::default(),
             token_key: None,

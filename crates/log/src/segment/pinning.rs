@@ -24,7 +24,7 @@ impl Segment {
         if length < MIN_PINNED_BYTES as u64 {
             return None;
         }
-        let pinned = file.zero_copy()?.pin(position..position + length, upto)?;
+        let pinned = file.zero_copy()?.pin(position..position + length, upto, self.size)?;
         self.pinned_end.fetch_max(position + PinnedBytes::total_length(&pinned.parts) as u64, Ordering::Relaxed);
         Some(pinned)
     }

@@ -7,7 +7,7 @@ pub(crate) mod grpc;
 pub(crate) mod identity;
 mod output;
 mod pipeline;
-mod receive_buffer;
+pub(crate) mod receive_buffer;
 mod timeouts;
 
 use std::pin::{Pin, pin};
@@ -39,7 +39,7 @@ use crate::sasl::Step;
 use crate::stream::Stream;
 use crate::{CloseReason, NetworkConfig, ResponseBudget};
 
-/// The time for a closing connection to complete earlier requests and write their responses.
+/// How long a closing connection may make no progress with its earlier requests and their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum size of the first Kafka request on a connection that uses a slot reserved for brokers.
 const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
@@ -65,13 +65,14 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn new(dispatcher: Arc<dyn Dispatcher>, config: NetworkConfig) -> Shared {
         let budget = ByteBudget::new(config.queued_max_bytes);
+        let receive_buffers = ReceiveBudget::new(config.receive_buffers_bytes);
         Shared {
             responses: dispatcher.response_budget(),
             dispatcher,
-            receive_buffers: ReceiveBudget::new(config.receive_buffers_bytes),
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
-            metrics: Arc::new(NetworkMetrics::new(budget.clone())),
+            metrics: Arc::new(NetworkMetrics::new(budget.clone(), receive_buffers.clone())),
+            receive_buffers,
             budget,
             config: Arc::new(config),
         }
@@ -352,7 +353,9 @@ impl Connection {
     fn read(&mut self, cx: &mut Context<'_>, took_all_frames: bool) -> bool {
         if !took_all_frames || !self.has_space() || !self.reserve(cx) {
             self.paused.get_or_insert_with(Instant::now);
-            self.check_receive_buffer();
+            if let Some(until) = self.pipeline.muted_until() {
+                self.receive_buffer.on_muted(until);
+            }
             if self.is_disconnected() || self.socket.has_peer_closed() {
                 self.dispatcher.on_client_closed();
             }
@@ -366,10 +369,7 @@ impl Connection {
         let (buffer, spare) = self.reader.spare();
         let mut limited = buffer.limit(spare);
         match pin!(self.socket.read_buf(&mut limited)).poll(cx) {
-            Poll::Pending => {
-                self.receive_buffer.set_unread(0);
-                false
-            }
+            Poll::Pending => false,
             Poll::Ready(Ok(n)) if n > 0 => {
                 if self.receive_buffer.on_read(n) {
                     self.check_receive_buffer();
@@ -414,8 +414,7 @@ impl Connection {
         if !self.identity.is_known() || (self.reader.is_first() && !self.reader.holds_budget()) {
             return;
         }
-        if let Err(error) = self.receive_buffer.check(self.socket.tcp(), Instant::now(), self.shared.budget.is_spent())
-        {
+        if let Err(error) = self.receive_buffer.check(self.socket.tcp(), Instant::now()) {
             tracing::debug!("a receive buffer cannot be resized: {error}");
         }
     }

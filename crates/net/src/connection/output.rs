@@ -34,8 +34,9 @@ pub(crate) struct Output {
     /// Whether the send buffer is limited, because response memory is scarce.
     is_limited: bool,
     /// The zero-copy chunks that are written, but whose pages a socket may still pin. For a client on the same machine,
-    /// that includes the client's socket.
-    written_pinned: Vec<FramePart>,
+    /// that includes the client's socket. Each chunk comes with the value of `total_written` at its end.
+    written_pinned: Vec<(u64, FramePart)>,
+    total_written: u64,
 }
 
 impl Output {
@@ -49,6 +50,7 @@ impl Output {
             unacknowledged: 0,
             is_limited: false,
             written_pinned: Vec::new(),
+            total_written: 0,
         }
     }
 
@@ -86,13 +88,13 @@ impl Output {
         self.unacknowledged < before
     }
 
-    /// Releases the written zero-copy chunks, because a consumer's next request shows that it has read them.
+    /// Releases the acknowledged zero-copy chunks, because a consumer's next request shows that it has read them. An
+    /// acknowledgement alone does not, and a client in another container of this machine looks like a remote one.
     pub(crate) fn on_request(&mut self, socket: &mut Stream) {
         if !self.written_pinned.is_empty() {
             self.release_acknowledged(socket);
-            if self.unacknowledged == 0 {
-                self.written_pinned.clear();
-            }
+            let acknowledged = self.total_written.saturating_sub(self.unacknowledged as u64);
+            self.written_pinned.retain(|(end, _)| *end > acknowledged);
         }
     }
 
@@ -160,6 +162,7 @@ impl Output {
 
     fn advance(&mut self, mut written: usize) {
         self.unacknowledged += written;
+        self.total_written += written as u64;
         self.length -= written;
         while let Some(front) = self.chunks.front_mut() {
             if written < front.length() {
@@ -171,7 +174,9 @@ impl Output {
                 break;
             }
             written -= front.length();
-            self.written_pinned.extend(self.chunks.pop_front().filter(|chunk| matches!(chunk, FramePart::Pinned(_))));
+            if let Some(chunk @ FramePart::Pinned(_)) = self.chunks.pop_front() {
+                self.written_pinned.push((self.total_written - written as u64, chunk));
+            }
             self.written_of_first = 0;
         }
         self.recharge();

@@ -1,12 +1,11 @@
-//! Limits the requests that wait in the kernel, which cgroup v2 charges to the node.
+//! Limits the requests that can wait in the kernel, which cgroup v2 charges to the node.
 //!
-//! The kernel grows a receive buffer to several MiB. That costs no memory while the node keeps up, and links with a
-//! long round trip need the space. So buffers are limited only under *pressure*: when the node has fallen behind, each
-//! busy connection gets an equal part of the budget.
+//! The kernel grows a receive buffer to several MiB, and a client can fill it before the node could react. So the budget
+//! counts capacity: a connection needs a *grant* for its buffer's size above [`MIN_BUFFER_BYTES`]. Grants are taken back
+//! only when memory is short, because shrinking a buffer can drop packets that the client was already allowed to send.
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,53 +15,117 @@ use tokio::time::Instant;
 
 use crate::platform;
 
-/// The size with which Linux creates a receive buffer. No buffer is made smaller.
+/// The size with which Linux creates a receive buffer. All amounts in the budget are in addition to it.
 const MIN_BUFFER_BYTES: usize = 128 << 10;
-/// A connection that is reading checks its buffer after this many bytes.
-const CHECK_BYTES: usize = 256 << 10;
-/// The minimum time between two checks of a connection.
-const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// How long pressure outlasts its cause. Shrinking a buffer can drop packets, so it must not happen often.
-const PRESSURE_DURATION: Duration = Duration::from_secs(10);
+/// Reads make the kernel grow a buffer, so a connection checks the size after this many bytes.
+const CHECK_BYTES: usize = 64 << 10;
+/// How often a grant is recomputed if the connection's own needs are unchanged.
+const REVIEW_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a connection counts as busy after it has read [`CHECK_BYTES`], or as muted after a throttle.
+const ACTIVITY_DURATION: Duration = Duration::from_secs(1);
 
 /// The memory for the receive buffers of all connections.
-#[derive(Default)]
+#[derive(Debug)]
 pub(crate) struct ReceiveBudget {
     limit: usize,
-    unread: AtomicUsize,
-    connections: AtomicUsize,
-    pressure_until: Mutex<Option<Instant>>,
+    totals: Mutex<Totals>,
+}
+
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+enum Activity {
+    #[default]
+    Idle,
+    Busy,
+    Muted,
+}
+
+/// A connection's entry in the budget.
+#[derive(Debug, Default, Clone, Copy)]
+struct Claim {
+    activity: Activity,
+    /// The largest size that the kernel has chosen.
+    wanted: usize,
+    granted: usize,
+    /// Exceeds `granted` while a shrunk buffer still holds earlier requests.
+    charged: usize,
+}
+
+#[derive(Debug, Default)]
+struct Totals {
+    charged: usize,
+    busy_connections: usize,
+    wanted_by_busy: usize,
+    charged_to_inactive: usize,
+}
+
+impl Totals {
+    fn apply(&mut self, claim: Claim, operation: fn(usize, usize) -> usize) {
+        self.charged = operation(self.charged, claim.charged);
+        if claim.activity == Activity::Busy {
+            self.busy_connections = operation(self.busy_connections, 1);
+            self.wanted_by_busy = operation(self.wanted_by_busy, claim.wanted);
+        } else {
+            self.charged_to_inactive = operation(self.charged_to_inactive, claim.charged);
+        }
+    }
+
+    fn replace(&mut self, claim: &mut Claim, new: Claim) {
+        self.apply(std::mem::replace(claim, new), |total, part| total - part);
+        self.apply(new, |total, part| total + part);
+    }
 }
 
 impl ReceiveBudget {
     pub(crate) fn new(limit: usize) -> Arc<ReceiveBudget> {
-        Arc::new(ReceiveBudget { limit, ..ReceiveBudget::default() })
+        Arc::new(ReceiveBudget { limit, totals: Mutex::default() })
     }
 
-    /// The maximum size of a buffer, or `None` without pressure.
-    fn share(&self, now: Instant, lacks_request_memory: bool) -> Option<usize> {
-        let mut until = self.pressure_until.lock();
-        if lacks_request_memory || self.unread.load(Relaxed) > self.limit / 2 {
-            *until = Some(now + PRESSURE_DURATION);
-        }
-        (Some(now) < *until).then(|| (self.limit / self.connections.load(Relaxed).max(1)).max(MIN_BUFFER_BYTES))
+    pub(crate) fn used(&self) -> usize {
+        self.totals.lock().charged
+    }
+
+    /// Recomputes a connection's grant.
+    fn review(&self, claim: &mut Claim, activity: Activity, wanted: usize, unread: usize) {
+        let mut totals = self.totals.lock();
+        totals.replace(claim, Claim { activity, wanted, ..*claim });
+        let allowed = match activity {
+            Activity::Busy if totals.wanted_by_busy <= self.limit => wanted,
+            // The rounding keeps the shares stable while connections come and go.
+            Activity::Busy => wanted.min(self.limit / totals.busy_connections.next_power_of_two()),
+            _ if totals.wanted_by_busy + totals.charged_to_inactive > self.limit => 0,
+            // A muted connection yields early, because its buffer fills up and then drains slowly.
+            Activity::Muted if totals.charged > self.limit / 2 => 0,
+            Activity::Muted => wanted.min(self.limit / 2 - totals.charged + claim.charged),
+            Activity::Idle => claim.granted,
+        };
+        let granted = allowed.min(self.limit - totals.charged + claim.charged);
+        totals.replace(claim, Claim { granted, charged: granted.max(unread.min(claim.charged)), ..*claim });
     }
 }
 
 /// One connection's part of the [`ReceiveBudget`].
 pub(super) struct ReceiveBuffer {
     budget: Arc<ReceiveBudget>,
-    unread: usize,
+    claim: Claim,
     read_since_check: usize,
-    next_check: Instant,
-    /// The size that the buffer had before it was shrunk.
-    tuned_bytes: Option<usize>,
+    next_review: Instant,
+    busy_until: Instant,
+    muted_until: Instant,
+    /// The size at which the buffer is fixed, or `None` while the kernel tunes it.
+    fixed_bytes: Option<usize>,
 }
 
 impl ReceiveBuffer {
     pub(super) fn new(budget: Arc<ReceiveBudget>, now: Instant) -> ReceiveBuffer {
-        budget.connections.fetch_add(1, Relaxed);
-        ReceiveBuffer { budget, unread: 0, read_since_check: 0, next_check: now, tuned_bytes: None }
+        ReceiveBuffer {
+            budget,
+            claim: Claim::default(),
+            read_since_check: 0,
+            next_review: now,
+            busy_until: now,
+            muted_until: now,
+            fixed_bytes: None,
+        }
     }
 
     /// Records a read from the socket. Returns whether a [`check`](Self::check) is due.
@@ -71,28 +134,38 @@ impl ReceiveBuffer {
         self.read_since_check >= CHECK_BYTES
     }
 
-    pub(super) fn set_unread(&mut self, bytes: usize) {
-        if bytes != self.unread {
-            self.budget.unread.fetch_add(bytes.wrapping_sub(self.unread), Relaxed);
-            self.unread = bytes;
-        }
+    pub(super) fn on_muted(&mut self, until: Instant) {
+        self.muted_until = until + ACTIVITY_DURATION;
     }
 
-    /// Counts the unread bytes in the socket, and shrinks or restores its buffer.
-    pub(super) fn check(&mut self, socket: &TcpStream, now: Instant, lacks_request_memory: bool) -> io::Result<()> {
-        if now < self.next_check {
+    /// Whether the connection affects the grants of others, and so needs periodic checks even without reads.
+    pub(super) fn holds_budget(&self) -> bool {
+        self.claim.charged > 0 || self.claim.activity == Activity::Busy
+    }
+
+    /// Updates the grant, and resizes the buffer to match it.
+    pub(super) fn check(&mut self, socket: &TcpStream, now: Instant) -> io::Result<()> {
+        let mut wanted = self.claim.wanted;
+        if self.read_since_check >= CHECK_BYTES {
+            self.read_since_check = 0;
+            self.busy_until = now + ACTIVITY_DURATION;
+            wanted = wanted.max(SockRef::from(socket).recv_buffer_size()?.saturating_sub(MIN_BUFFER_BYTES));
+        }
+        let activity = match (now < self.muted_until, now < self.busy_until) {
+            (true, _) => Activity::Muted,
+            (false, true) => Activity::Busy,
+            (false, false) => Activity::Idle,
+        };
+        if wanted == 0 || (wanted == self.claim.wanted && activity == self.claim.activity && now < self.next_review) {
             return Ok(());
         }
-        self.next_check = now + CHECK_INTERVAL;
-        self.read_since_check = 0;
-        self.set_unread(rustix::io::ioctl_fionread(socket)? as usize);
-        let Some(share) = self.budget.share(now, lacks_request_memory) else {
-            return self.tuned_bytes.take().map_or(Ok(()), |bytes| platform::restore_receive_buffer(socket, bytes));
-        };
-        let bytes = SockRef::from(socket).recv_buffer_size()?;
-        if bytes > share {
-            platform::fix_receive_buffer(socket, share)?;
-            self.tuned_bytes.get_or_insert(bytes);
+        self.next_review = now + REVIEW_INTERVAL;
+        let unread = (rustix::io::ioctl_fionread(socket)? as usize).saturating_sub(MIN_BUFFER_BYTES);
+        self.budget.review(&mut self.claim, activity, wanted, unread);
+        let bytes = MIN_BUFFER_BYTES + self.claim.granted;
+        let fixed_bytes = (self.claim.granted < wanted).then_some(bytes);
+        if std::mem::replace(&mut self.fixed_bytes, fixed_bytes) != fixed_bytes {
+            platform::resize_receive_buffer(socket, bytes, fixed_bytes.is_some())?;
         }
         Ok(())
     }
@@ -100,28 +173,63 @@ impl ReceiveBuffer {
 
 impl Drop for ReceiveBuffer {
     fn drop(&mut self) {
-        self.set_unread(0);
-        self.budget.connections.fetch_sub(1, Relaxed);
+        self.budget.totals.lock().replace(&mut self.claim, Claim::default());
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::Activity::{Busy, Idle, Muted};
     use super::*;
 
-    const MIB: usize = 1 << 20;
+    /// Reviews connections that each want 6 bytes, and returns their grants.
+    fn review(budget: &ReceiveBudget, claims: &mut [Claim], activity: Activity, unread: usize) -> Vec<usize> {
+        claims.iter_mut().for_each(|claim| budget.review(claim, activity, 6, unread));
+        claims.iter().map(|claim| claim.granted).collect()
+    }
 
     #[test]
-    fn buffers_are_limited_only_while_the_node_is_behind() {
-        let (budget, now) = (ReceiveBudget::new(16 * MIB), Instant::now());
-        let mut buffers = Vec::from_iter((0..256).map(|_| ReceiveBuffer::new(budget.clone(), now)));
-        buffers[0].set_unread(6 * MIB);
-        assert_eq!(budget.share(now, false), None);
-        buffers[99].set_unread(6 * MIB);
-        assert_eq!(budget.share(now, false), Some(MIN_BUFFER_BYTES));
-        buffers.truncate(16);
-        assert_eq!(budget.share(now + PRESSURE_DURATION / 2, false), Some(MIB));
-        assert_eq!(budget.share(now + PRESSURE_DURATION, false), None);
-        assert_eq!(budget.share(now + PRESSURE_DURATION, true), Some(MIB));
+    fn only_busy_connections_share_the_budget() {
+        let (budget, mut claims) = (ReceiveBudget::new(16), [Claim::default(); 200]);
+        review(&budget, &mut claims, Idle, 0);
+        assert_eq!(review(&budget, &mut claims[..4], Busy, 0), [6, 6, 4, 0]);
+        assert_eq!(review(&budget, &mut claims[..4], Busy, 0), [4; 4]);
+        assert_eq!(review(&budget, &mut claims[..2], Idle, 0), [0, 4], "only a grant that is needed is taken back");
+        assert_eq!(review(&budget, &mut claims[2..4], Busy, 0), [6, 6]);
+        assert_eq!(budget.used(), 16);
+    }
+
+    #[test]
+    fn a_muted_connection_gives_up_its_own_grant_but_its_unread_requests_stay_charged() {
+        let (budget, mut claims) = (ReceiveBudget::new(12), [Claim::default(); 2]);
+        review(&budget, &mut claims, Busy, 0);
+        assert_eq!((review(&budget, &mut claims[..1], Muted, 5), budget.used()), (vec![0], 11));
+        assert_eq!(review(&budget, &mut claims[1..], Busy, 0), [6]);
+        assert_eq!((review(&budget, &mut claims[..1], Muted, 0), budget.used()), (vec![0], 6));
+    }
+
+    #[tokio::test]
+    #[cfg(target_os = "linux")]
+    async fn an_idle_socket_shrinks_for_another_and_is_restored() {
+        const GROWN: usize = 3 * MIN_BUFFER_BYTES;
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        SockRef::from(&socket).set_recv_buffer_size(GROWN / 2).unwrap();
+        let (budget, mut now) = (ReceiveBudget::new(GROWN - MIN_BUFFER_BYTES), Instant::now());
+        let mut buffer = ReceiveBuffer::new(budget.clone(), now);
+        let mut size_after_reading = |bytes| {
+            now += ACTIVITY_DURATION;
+            buffer.on_read(bytes);
+            buffer.check(&socket, now).unwrap();
+            SockRef::from(&socket).recv_buffer_size().unwrap()
+        };
+        assert_eq!([CHECK_BYTES, 0].map(&mut size_after_reading), [GROWN; 2]);
+        let mut other = ReceiveBuffer::new(budget.clone(), Instant::now());
+        budget.review(&mut other.claim, Busy, 1, 0);
+        assert_eq!((size_after_reading(0), budget.used()), (MIN_BUFFER_BYTES, 0));
+        drop(other);
+        assert!((GROWN / 8 * 7..=GROWN).contains(&size_after_reading(CHECK_BYTES)));
+        drop(buffer);
+        assert_eq!(budget.used(), 0);
     }
 }

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{Connection, End, LAST_REQUESTS_TIMEOUT};
 use crate::response_budget::STALL_TIMEOUT;
 
-/// No event reports that a socket buffer has drained or filled. A connection checks this long after its last progress,
+/// No event reports that a send buffer has drained. A connection checks this long after its last progress,
 /// and then at doubling intervals of up to [`SPENT_CHECK`].
 const FIRST_BUFFER_CHECK: Duration = Duration::from_millis(10);
 /// How often a connection with buffered data checks whether the request or response memory budget is exhausted. The
@@ -19,6 +19,9 @@ const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 
 impl Connection {
     pub(super) fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        if self.receive_buffer.holds_budget() {
+            self.check_receive_buffer();
+        }
         loop {
             if self.pipeline.unmute() {
                 self.last_progress = Instant::now();
@@ -30,9 +33,9 @@ impl Connection {
             if now >= deadline {
                 return Poll::Ready(end);
             }
-            let wake = if self.output.holds_memory() || self.pipeline.muted_until().is_some() || self.freed.is_some() {
+            let wake = if self.output.holds_memory() {
                 deadline.min(now + (now - self.last_progress).clamp(FIRST_BUFFER_CHECK, SPENT_CHECK))
-            } else if self.reader.holds_budget() {
+            } else if self.reader.holds_budget() || self.receive_buffer.holds_budget() {
                 deadline.min(now + SPENT_CHECK)
             } else if self.reader.is_silent() {
                 deadline.min(now + self.shared.config.first_request_timeout)
@@ -55,7 +58,7 @@ impl Connection {
         let config = &self.shared.config;
         if let Some(ending) = &self.ending {
             let since = self.pipeline.muted_until().map_or(ending.since, |unmuted| unmuted.max(ending.since));
-            return (since + LAST_REQUESTS_TIMEOUT, End::Client);
+            return (since.max(self.last_progress) + LAST_REQUESTS_TIMEOUT, End::Client);
         }
         // A client that waits for a response, or is throttled, is not idle.
         let waits = !self.pipeline.is_empty() || self.pipeline.muted_until().is_some();

@@ -103,6 +103,7 @@ pub(crate) fn broker_config(
         lag_topics: name_filter(settings, node::METRICS_LAG_TOPIC_INCLUDE, node::METRICS_LAG_TOPIC_EXCLUDE)?,
         serves_schemas: config.registry.is_some(),
         memory: budgets(settings, memory_limit())?,
+        zero_copy: Arc::default(),
         budgets: Default::default(),
         limits: node_limits(settings, memory_limit()),
         token_key: token_key(settings),

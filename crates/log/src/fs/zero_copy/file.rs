@@ -68,7 +68,7 @@ impl ZeroCopyFile {
     /// Pins the consecutive verified batches at the start of the byte range `range`. No pinned batch extends beyond
     /// `range` or the offset `upto`. If the result is `None`, the caller falls back to a copying read, which also
     /// reports any error.
-    pub(crate) fn pin(&self, range: Range<u64>, upto: Offset) -> Option<PinnedBatches> {
+    pub(crate) fn pin(&self, range: Range<u64>, upto: Offset, file_bytes: u64) -> Option<PinnedBatches> {
         let watch = self.watch()?;
         let _access = self.access.try_write().ok()?;
         let verified_end = || {
@@ -78,8 +78,9 @@ impl ZeroCopyFile {
         watch.tracker.refresh();
         let (end, next_offset) = verified_end().filter(|(end, _)| end - range.start >= MIN_PINNED_BYTES as u64)?;
         let length = (end - range.start) as usize;
-        let pinned =
-            self.detect_disk_reads(range.start, length, || watch.tracker.pin(&self.inner.file, range.start..end));
+        let pinned = self.detect_disk_reads(range.start, length, || {
+            watch.tracker.pin(&self.inner.file, range.start..end, file_bytes)
+        });
         let parts =
             pinned.inspect_err(|error| tracing::debug!("copying batches that cannot be pinned: {error}")).ok()??;
         // Check again that the range is verified. Between the first check and the pinning, a page may have been evicted

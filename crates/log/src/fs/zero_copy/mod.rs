@@ -64,6 +64,11 @@ impl ZeroCopy {
         self.limits.get_or_init(|| Limits { pipes: max_pipes, memory_bytes: max_memory_bytes });
     }
 
+    /// The page cache that responses may be pinning.
+    pub fn pinned_bytes(&self) -> usize {
+        self.tracker.get().and_then(Option::as_ref).map_or(0, |tracker| tracker.memory.used_bytes())
+    }
+
     pub(super) fn is_enabled(&self) -> bool {
         self.limits.get().is_some()
     }
@@ -166,9 +171,11 @@ impl Tracker {
 
     /// Splices a byte range of the file into pipes. Returns `None` if that would exceed a budget, or if a page is
     /// not in the page cache.
-    fn pin(&self, file: &fs::File, range: Range<u64>) -> io::Result<Option<Vec<PinnedBytes>>> {
-        let folios = range.end.div_ceil(MAX_FOLIO_BYTES) - range.start / MAX_FOLIO_BYTES;
-        let Some(memory) = Charge::take(&self.memory, (folios * MAX_FOLIO_BYTES) as usize) else { return Ok(None) };
+    fn pin(&self, file: &fs::File, range: Range<u64>, file_bytes: u64) -> io::Result<Option<Vec<PinnedBytes>>> {
+        let folios_start = range.start - range.start % MAX_FOLIO_BYTES;
+        let folios_end =
+            range.end.next_multiple_of(MAX_FOLIO_BYTES).min(file_bytes.next_multiple_of(self.cache.page_bytes()));
+        let Some(memory) = Charge::take(&self.memory, (folios_end - folios_start) as usize) else { return Ok(None) };
         let memory = Arc::new(memory);
         let mut charged = Vec::new();
         let mut start = range.start;

@@ -161,11 +161,9 @@ fn truncation_and_new_appends_do_not_change_a_response() {
     }
 }
 
-/// Deferred batches are appended in memory and written at the next flush. A truncation that removes such batches must
-/// not write them to the file first, because that write would fail on a full disk.
 #[test]
-fn sent_pages_release_their_pipe_but_count_as_whole_folios_until_they_are_dropped() {
-    let mut rig = Rig::limited(RealFs::new(), 1, 4 << 20);
+fn sent_pages_release_their_pipe_but_count_up_to_the_end_of_the_file_until_they_are_dropped() {
+    let mut rig = Rig::limited(RealFs::new(), 1, 280_000);
     rig.append(&[100_000]);
     let send = || {
         let data = rig.pin();
@@ -179,6 +177,8 @@ fn sent_pages_release_their_pipe_but_count_as_whole_folios_until_they_are_droppe
     send();
 }
 
+/// Deferred batches are appended in memory and written at the next flush. A truncation that removes such batches must
+/// not write them to the file first, because that write would fail on a full disk.
 #[test]
 fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
     let written_bytes = || {

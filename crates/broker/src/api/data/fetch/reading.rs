@@ -30,6 +30,9 @@ const YIELD_AFTER_BYTES: usize = 512 << 10;
 /// A fetch that waits for `fetch.min.bytes` holds memory for the records that it has already read. At this interval, it
 /// checks whether the response budget is exhausted or the client has left, and if so responds early to free that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
+/// For each part that a response has pinned, it leaves this much of the budget for pinned pages to other responses. A
+/// consumer keeps its charge until its next request, so one that pauses must not hold the whole budget.
+const HEADROOM_PER_PINNED_PART: usize = 1 << 20;
 
 /// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
@@ -122,6 +125,7 @@ pub(super) async fn read(
         memory,
         responses: PartitionReads::new(),
         pass: Pass::default(),
+        pinned_parts: 0,
     };
     loop {
         for number in session.waiter.take_changed() {
@@ -165,6 +169,7 @@ struct Reader<'a> {
     memory: &'a mut Reservation,
     responses: PartitionReads,
     pass: Pass,
+    pinned_parts: usize,
 }
 
 impl Reader<'_> {
@@ -275,9 +280,7 @@ impl Reader<'_> {
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
         // Only the first read of a partition may use zero-copy. The response sends zero-copy (`pinned`) batches before
         // all copied batches, so zero-copy batches from a later read would be sent out of order.
-        // Scarce memory rules it out too, because disconnecting a client on the same machine would not unpin its pages.
-        let may_pin = params.allows_zero_copy && earlier.is_none() && !ctx.state.responses.is_scarce();
-        let transfer = if may_pin { Transfer::ZeroCopy } else { Transfer::Copy };
+        let transfer = if earlier.is_none() && self.may_pin() { Transfer::ZeroCopy } else { Transfer::Copy };
         let read = FetchRead {
             fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),
             current_leader_epoch: epoch(partition.current_leader_epoch),
@@ -307,7 +310,18 @@ impl Reader<'_> {
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
         self.pass.lacks_memory |= is_limited && lacks_memory;
         response.is_full |= is_limited && may_read && !lacks_memory;
+        self.pinned_parts += fetched.pinned.len();
         Ok(fetched)
+    }
+
+    /// Scarce response memory rules out zero-copy, because disconnecting a client on the same machine would not unpin
+    /// its pages.
+    fn may_pin(&self) -> bool {
+        let state = &self.ctx.state;
+        let headroom = self.pinned_parts * HEADROOM_PER_PINNED_PART;
+        self.params.allows_zero_copy
+            && !state.responses.is_scarce()
+            && state.config.zero_copy.pinned_bytes() + headroom < state.config.memory.pinned_pages
     }
 }
 
