@@ -18,7 +18,8 @@ use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
-use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage, set_aside};
+use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage};
+use crate::rebuild::open_or_rebuild;
 use crate::service::{
     ControllerService, Driver, Input, LoadSurvey, RunningNotice, Workers, survey_while_leading, track_member_addresses,
 };
@@ -46,6 +47,9 @@ pub enum StartError {
     /// The metadata directory is corrupt. The message describes the corruption, without recovery instructions.
     #[error("{0}")]
     Corrupt(String),
+    /// Like `Corrupt`, but the cause is a read error, which may pass.
+    #[error("{0}")]
+    Unreadable(String),
     #[error("the controller's listener cannot be used: {0}")]
     Listener(io::Error),
     #[error("the controller cannot start its threads: {0}")]
@@ -58,6 +62,7 @@ impl From<OpenError> for StartError {
     fn from(error: OpenError) -> StartError {
         match error {
             OpenError::Corrupt { .. } => StartError::Corrupt(error.to_string()),
+            OpenError::Unreadable(_) => StartError::Unreadable(error.to_string()),
             error => StartError::Storage(error.to_string()),
         }
     }
@@ -158,33 +163,6 @@ impl Controller {
             quorum: weak_quorum,
         })
     }
-}
-
-/// Opens the metadata directory. If the directory is corrupt and other controllers exist, it is moved aside and
-/// replaced by an empty directory. The controller then joins as a new member, as after a disk loss. It must not vote
-/// under its old identity, because it has lost entries that it acknowledged.
-fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
-    let problem = match Controller::open(config) {
-        Err(StartError::Corrupt(problem)) => problem,
-        opened => return opened,
-    };
-    let path = config.metadata_dir.display();
-    if !config.names_other_controllers() {
-        return Err(StartError::Storage(format!(
-            "{problem}. If this is the only controller, run {}, and start the node again: that recovers the metadata \
-             that is still readable, and suspends deletion until you confirm. If other controllers have the metadata, \
-             move {path} away instead",
-            config.reform_command()
-        )));
-    }
-    let kept = set_aside(&config.metadata_dir)
-        .map_err(|error| StartError::Storage(format!("{problem}, and it cannot be set aside: {error}")))?;
-    tracing::error!(
-        "{problem}. This controller rejoins as a new member and copies the metadata from the others. The corrupt \
-         files are in {}; remove them once it votes again",
-        kept.display()
-    );
-    Controller::open(config)
 }
 
 fn check(config: &ControllerConfig) -> Result<(), StartError> {

@@ -35,6 +35,7 @@ pub mod heartbeat;
 pub mod hostile;
 mod metrics;
 mod raft;
+mod rebuild;
 mod service;
 
 pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, SecondaryListener, Voter};

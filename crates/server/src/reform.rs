@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
 use raftsman_config::ServerConfig;
@@ -13,6 +13,7 @@ use raftsman_controller::{
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_types::{BrokerId, StableSort};
+use rustix::io::Errno;
 
 use crate::directories::{Directories, DirectoriesError};
 use crate::node_security::NodeSecurity;
@@ -90,7 +91,7 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
     let mut corruption = None;
     let mut read = |it: &ControllerConfig, is_copy: bool| {
         let opened = match Controller::open(it) {
-            Err(StartError::Corrupt(problem)) => {
+            Err(StartError::Corrupt(problem) | StartError::Unreadable(problem)) => {
                 corruption.get_or_insert(problem);
                 if !is_copy {
                     return Ok(None);
@@ -157,10 +158,19 @@ fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
         let entry = entry?;
         match entry.file_type()?.is_dir() {
             true => copy_tree(&entry.path(), &to.join(entry.file_name()))?,
-            false => drop(fs::copy(entry.path(), to.join(entry.file_name()))?),
+            false => copy_readable(&entry.path(), &to.join(entry.file_name()))?,
         }
     }
     Ok(())
+}
+
+/// Copies a file up to its first unreadable block. Opening the copy then shows what is missing.
+fn copy_readable(from: &Path, to: &Path) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    match fs::File::open(from)?.read_to_end(&mut bytes) {
+        Err(error) if Errno::from_io_error(&error) != Some(Errno::IO) => Err(error),
+        _ => fs::write(to, bytes),
+    }
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ pub struct StreamId(pub u64);
 pub struct ProbeId(pub u64);
 
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "nearly all events are heartbeats")]
 pub enum SessionEvent {
     /// A heartbeat arrived. The first one on a stream opens the session.
     Heartbeat {

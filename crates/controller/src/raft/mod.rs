@@ -17,6 +17,7 @@ mod types;
 
 pub use membership::reform::RunningController;
 pub(crate) use network::peers::{Dial, dial};
+pub(crate) use quorum::description::wait_for_leader;
 pub use quorum::measures::RaftMeasures;
 pub(crate) use quorum::{Proposal, Quorum, QuorumState};
 pub(crate) use service::RaftService;

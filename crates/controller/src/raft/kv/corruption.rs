@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
 
@@ -10,13 +10,22 @@ use rustix::io::Errno;
 #[error("{0}")]
 struct Corruption(String);
 
+/// Corruption that may pass.
+#[derive(Debug, thiserror::Error)]
+#[error("the disk cannot read {0}: {1}")]
+struct Unreadable(PathBuf, io::Error);
+
 /// Builds an error that says which `part` of the metadata directory is corrupt, and how.
 pub(in crate::raft) fn corruption(part: &str, how: impl Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, Corruption(format!("the metadata {part} is corrupt: {how}")))
 }
 
 pub(in crate::raft) fn is_corruption(error: &io::Error) -> bool {
-    error.get_ref().is_some_and(|inner| inner.is::<Corruption>())
+    error.get_ref().is_some_and(|inner| inner.is::<Corruption>()) || is_unreadable(error)
+}
+
+pub(in crate::raft) fn is_unreadable(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<Unreadable>())
 }
 
 /// Converts a corruption error to `Ok(None)`. Other errors are returned.
@@ -32,7 +41,7 @@ pub(in crate::raft) fn read_media<T>(path: &Path, mut read: impl FnMut(&Path) ->
     let is_media_error = |error: &io::Error| Errno::from_io_error(error) == Some(Errno::IO);
     match read(path).or_else(|error| if is_media_error(&error) { read(path) } else { Err(error) }) {
         Err(error) if is_media_error(&error) => {
-            Err(corruption("directory", format_args!("the disk cannot read {}: {error}", path.display())))
+            Err(io::Error::new(io::ErrorKind::InvalidData, Unreadable(path.to_owned(), error)))
         }
         result => result,
     }

@@ -14,7 +14,7 @@ use std::io;
 use std::ops::ControlFlow;
 
 pub(super) use checksum::crc32c;
-pub(super) use corruption::{corruption, is_corruption, read_media, unless_corrupt};
+pub(super) use corruption::{corruption, is_corruption, is_unreadable, read_media, unless_corrupt};
 pub(super) use group_commit::GroupCommit;
 #[cfg(test)]
 pub(super) use memory_store::MemoryStore;

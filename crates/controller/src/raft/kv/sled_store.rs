@@ -180,9 +180,9 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
 /// Reads the store's files before sled does, whose errors do not tell an unreadable block from a failed write.
 fn check_readable(path: &Path) -> io::Result<()> {
     for entry in fs::read_dir(path)? {
-        let entry = entry?;
-        if entry.file_type()?.is_file() {
-            read_media(&entry.path(), |file| io::copy(&mut File::open(file)?, &mut io::sink()))?;
+        let file = entry?.path();
+        if file.is_file() {
+            read_media(&file, |file| io::copy(&mut File::open(file)?, &mut io::sink()))?;
         }
     }
     Ok(())

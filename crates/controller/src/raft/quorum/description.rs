@@ -10,6 +10,8 @@ use tokio::time::timeout;
 
 use super::Quorum;
 use super::history::LogReport;
+use crate::config::ControllerConfig;
+use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::peers::Peers;
 use crate::raft::types::convert::member_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId};
@@ -81,6 +83,18 @@ impl Description {
     /// Whether the controller belongs to a cluster that has been formed.
     pub fn is_member(&self) -> bool {
         !self.pristine && self.cluster_id.is_some()
+    }
+}
+
+/// Waits until a configured controller of this cluster follows a leader on another node. Needs no metadata directory.
+pub(crate) async fn wait_for_leader(config: &ControllerConfig) {
+    let (peers, seeds) = (Peers::new(config.controller_security.clone()), AddressBook::new(config).seeds());
+    let has_leader = |it: &Description| {
+        it.leader.as_ref().is_some_and(|(_, leader)| leader.node_id != config.node_id)
+            && config.cluster_id.as_deref().is_none_or(|own| it.cluster_id.as_deref() == Some(own))
+    };
+    while !Description::collect(&peers, seeds.clone(), None, 4 * ASK_TIMEOUT).await.iter().any(has_leader) {
+        tokio::time::sleep(ASK_TIMEOUT).await;
     }
 }
 

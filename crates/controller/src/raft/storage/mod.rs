@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::raft::kv::{GroupCommit, MetaStore, corruption, is_corruption};
+use crate::raft::kv::{GroupCommit, MetaStore, corruption, is_corruption, is_unreadable};
 use acknowledgements::Acknowledgements;
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
@@ -54,6 +54,9 @@ pub(crate) enum OpenError {
     /// controllers.
     #[error("{}: {reason}", path.display())]
     Corrupt { path: std::path::PathBuf, reason: io::Error },
+    /// Like `Corrupt`, but the files may be intact.
+    #[error("{0}")]
+    Unreadable(io::Error),
     /// The process lacks a resource or a permission. That does not mean that the directory is corrupt.
     #[error(
         "{reason}\nThe metadata log in {path} cannot be opened for lack of {lacks}. Its contents are intact: \
@@ -86,6 +89,7 @@ impl OpenError {
         };
         match lack {
             Some((lacks, remedy)) => OpenError::Lacks { path, reason, lacks, remedy },
+            None if is_unreadable(&reason) => OpenError::Unreadable(reason),
             None if is_corruption(&reason) => OpenError::Corrupt { path, reason },
             None => OpenError::Unusable { path, reason },
         }

@@ -22,7 +22,7 @@ use raftsman_rpc::{metadata, raft as pb};
 use raftsman_types::StableSort;
 use tokio::sync::watch;
 
-use crate::raft::kv::{corruption, crc32c, is_corruption, read_media};
+use crate::raft::kv::{corruption, crc32c, is_unreadable, read_media};
 use crate::raft::types::SnapshotMeta;
 use crate::raft::types::convert::{snapshot_meta_from_pb, snapshot_meta_to_pb};
 
@@ -199,13 +199,17 @@ impl SnapshotDirectory {
     pub fn read_current(&self) -> io::Result<Option<Vec<u8>>> {
         let Some(newest) = self.files()?.pop() else { return Ok(None) };
         let (original, copy) = (newest.with_extension(SUFFIX), newest.with_extension(COPY_SUFFIX));
-        let bytes = read_if_there(&original)?;
-        if newest != copy || bytes.as_ref().is_some_and(|bytes| checked_body(bytes).is_ok()) {
-            return Ok(bytes);
+        let bytes = read_if_there(&original);
+        let needs_copy = match &bytes {
+            Ok(bytes) => bytes.as_ref().is_none_or(|bytes| checked_body(bytes).is_err()),
+            Err(error) => is_unreadable(error),
+        };
+        if newest != copy || !needs_copy {
+            return bytes;
         }
         let copied = read_if_there(&copy)?;
         let Some(intact) = copied.as_ref().filter(|bytes| checked_body(bytes).is_ok()) else {
-            return Ok(bytes.or(copied));
+            return Ok(bytes?.or(copied));
         };
         tracing::warn!(file = %original.display(), "replacing a missing or corrupt metadata snapshot with its copy");
         write_renamed(&original, intact)?;
@@ -247,13 +251,8 @@ impl SnapshotDirectory {
     }
 }
 
-/// An unreadable file is returned as empty, which fails the checksum.
 fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match read_media(path, |path| fs::read(path)) {
-        Err(error) if is_corruption(&error) => {
-            tracing::warn!("{error}");
-            Ok(Some(Vec::new()))
-        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         read => read.map(Some),
     }

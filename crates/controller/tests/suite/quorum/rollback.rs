@@ -97,3 +97,20 @@ async fn a_dynamic_quorum_restarts_at_new_addresses() {
     }
     quorum.active().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unreadable_store_is_set_aside_only_if_another_controller_is_active() {
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
+    quorum.nodes.iter_mut().for_each(Node::stop);
+    let (directory, config) = (quorum.nodes[2].metadata_dir(), quorum.config(2));
+    // Reading the start of this file fails with EIO.
+    std::os::unix::fs::symlink("/proc/self/mem", directory.join("store/unreadable")).unwrap();
+    let error = quorum.nodes[2].try_start(config).unwrap_err().to_string();
+    assert!(error.contains("no other controller is active") && !directory.join("corrupt-1").exists(), "{error}");
+    quorum.start(0);
+    quorum.start(1);
+    quorum.active().await;
+    quorum.start(2);
+    assert!(directory.join("corrupt-1").exists());
+    quorum.until_whole().await;
+}
