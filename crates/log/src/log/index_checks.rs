@@ -42,8 +42,9 @@ impl Log {
             is_kafkas = snapshot.as_ref().map_or(is_kafkas, |snapshot| snapshot.seal.is_none());
             let is_trusted = match snapshot.and_then(|snapshot| snapshot.seal) {
                 Some(seal) => match self.is_sealed_by(segment, seal) {
-                    // The index matches its seal, and unreadable batches cannot contradict it.
+                    // The index matches its seal, and unreadable or missing batches cannot contradict it.
                     Err(error) if error.unreadable_segment().is_some() => true,
+                    Err(error) if error.is_not_found() && *error.path == *segment.path(&self.storage) => true,
                     Err(error) if error.is_unreadable() => {
                         self.segments[i].discard_transaction_index(&self.storage)?;
                         false

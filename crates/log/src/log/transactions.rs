@@ -286,7 +286,7 @@ impl Log {
         }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
             let first_left = match self.first_batch_of(producer_id, first_offset) {
-                Err(error) if error.is_unreadable() => continue,
+                Err(error) if error.is_unreadable() || error.is_not_found() => continue,
                 found => found?,
             };
             if first_left != Some(first_offset) {
