@@ -100,11 +100,15 @@ impl ClientBudgets {
     /// even if they lend, because a flood of groups must not evict producers.
     fn borrow_for(&self, budget: Budget, bytes: usize) {
         let memory = |budget| self.coordinators.memory(budget);
-        if with_headroom(memory(budget).used() + bytes) > memory(budget).limit()
+        // State that was loaded after a restart or a failover has not borrowed its memory yet.
+        let is_over_limit = |budget: &Budget| memory(*budget).used() > memory(*budget).limit();
+        if (with_headroom(memory(budget).used() + bytes) > memory(budget).limit()
+            || Budget::ALL.iter().any(is_over_limit))
             && let Some(pool) = self.pool.lock().as_mut()
         {
             let [transactions, groups, offsets] = Budget::ALL.map(|budget| memory(budget).used());
             let mut used = [transactions, groups, offsets, self.producers.memory.used()];
+            Budget::ALL.into_iter().filter(is_over_limit).for_each(|loaded| pool.lend_to(loaded as usize, used));
             used[budget as usize] += bytes;
             pool.lend_to(budget as usize, used);
             Budget::ALL.into_iter().for_each(|budget| memory(budget).set_limit(pool.limits[budget as usize]));
