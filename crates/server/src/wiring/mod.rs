@@ -308,7 +308,9 @@ mod tests {
         let controller =
             controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
         assert_eq!((controller.voters.len(), controller.defaults.min_insync_replicas), (1, None));
-        assert_eq!(controller.defaults, ClusterSettings::default());
+        let mut defaults = ClusterSettings::default();
+        defaults.limits.partition_bytes = broker.memory.limit.map(|limit| limit as u64 / 3);
+        assert_eq!(controller.defaults, defaults);
         assert_eq!((controller.advertised_port, controller.raft), (9093, RaftTimings::default()));
     }
 
