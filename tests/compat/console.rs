@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use raftsman_client::{Client, ClientOptions, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, Tools, WAIT_TIMEOUT, require, wait_until};
 use serde_json::json;
 
 use crate::compat::browser::Browser;
@@ -132,6 +132,8 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     browser.wait_for("was created");
     cluster.node(1).kill();
     cluster.node(1).start();
+    let restarted = Tools::at(cluster.access().at(cluster.nodes[0].client_address));
+    wait_until("node 1 to serve clients", WAIT_TIMEOUT, || restarted.describe("trips").is_ok());
     browser.wait_until("!document.body.innerText.includes('was created')");
 
     // Without a quorum, nothing fences the node that dies last.
