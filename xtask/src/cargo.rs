@@ -90,6 +90,8 @@ fn test_targets(name: &str) -> Vec<String> {
 }
 
 fn programs(mut build: Command) -> Result<Vec<TestProgram>, String> {
+    // Unlike `--profile checked`, this builds in `target/debug`, so that CI's `cargo test` can share the build.
+    build.env("CARGO_PROFILE_TEST_INHERITS", "checked").arg("--profile=test");
     build.args(["--locked", "--message-format=json-render-diagnostics"]).stderr(Stdio::inherit());
     let output = build.output().map_err(|error| format!("cargo cannot be started: {error}"))?;
     if !output.status.success() {

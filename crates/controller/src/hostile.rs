@@ -1,4 +1,4 @@
-//! Fuzzing entry points for the code that parses bytes from disks and peers. Only built with the feature `fuzzing`.
+//! Fuzzing entry points for the code that parses bytes from disks and peers.
 
 use bytes::Bytes;
 

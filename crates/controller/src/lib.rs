@@ -31,7 +31,6 @@ mod controller;
 pub mod decide;
 mod health;
 pub mod heartbeat;
-#[cfg(feature = "fuzzing")]
 pub mod hostile;
 mod metrics;
 mod raft;

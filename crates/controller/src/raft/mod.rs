@@ -4,7 +4,6 @@
 //! snapshots and state machine), `network` (messages to other controllers), `quorum` (the running Raft node),
 //! `membership` (voters and learners), `service` (messages from other controllers).
 
-#[cfg(feature = "fuzzing")]
 pub(crate) mod hostile;
 mod kv;
 mod membership;

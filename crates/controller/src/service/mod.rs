@@ -10,7 +10,6 @@ mod convert;
 mod deletion;
 mod driver;
 mod forwarded_caller;
-#[cfg(feature = "fuzzing")]
 pub(crate) mod hostile;
 mod known;
 mod load_figures;
