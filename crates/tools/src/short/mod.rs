@@ -1,10 +1,12 @@
 //! Short commands for everyday work. They share their logic with Kafka's tools and with the console.
 
 pub mod consume;
+mod group_report;
 pub mod groups;
 mod position;
 pub mod produce;
 mod record;
+mod reset;
 pub mod topics;
 
 use clap::Args;
