@@ -215,6 +215,9 @@ async fn run_nodes(
     let default_server =
         ClusterArguments::default().resolve().ok().and_then(|target| target.connection.bootstrap_server);
     let shell = guide::Shell { program: &program(), default_server: default_server.as_deref() };
+    if let Some(notice) = raftsman_types::version::unoptimized_notice() {
+        say!("{notice}");
+    }
     say!("{}", guide::text(shell, &shown, controller, console, took, &arguments.dir, secure));
     supervisor::supervise(nodes, end).await.map_err(|error| format!("supervising the nodes: {error}"))?;
     let overrides = if arguments.overrides.is_empty() { "" } else { " Repeat the --override flags too." };

@@ -101,6 +101,9 @@ impl Story {
     }
 
     async fn start_nodes(&mut self) -> Result<(), String> {
+        if let Some(notice) = raftsman_types::version::unoptimized_notice() {
+            self.screen.say(notice);
+        }
         self.screen.say("Starting three nodes ...");
         let started = Instant::now();
         for node in &mut self.nodes {

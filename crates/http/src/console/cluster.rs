@@ -42,6 +42,7 @@ pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, qu
     view["node"] = console.node_id.0.into();
     view["release"] = raftsman_types::version::NUMBER.into();
     view["commit"] = raftsman_types::version::commit().into();
+    view["buildNotice"] = raftsman_types::version::unoptimized_notice().into();
     view["inContact"] = is_in_contact.into();
     view["mayWrite"] = console.may_write.into();
     if let Principal::User(name) = &user.caller.principal
