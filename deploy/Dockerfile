@@ -21,7 +21,7 @@ RUN [ -x /bin/busybox ] && ! ldd /bin/busybox || (apt-get update && apt-get inst
 ENV RUSTFLAGS="-C target-feature=+crt-static" MALLOC_CONF=thp:always
 WORKDIR /src
 COPY --from=skeleton /skeleton .
-RUN cargo build --release --locked --target host-tuple
+RUN cargo build --release --locked --package raftsman-cli --target host-tuple
 
 FROM dependencies AS build
 COPY . .
@@ -30,7 +30,7 @@ ARG RAFTSMAN_COMMIT
 # The sources are older than what was built from the skeleton, so cargo would take them for unchanged. A checkout on Windows may
 # have CRLF line ends, which no shell takes.
 RUN touch crates/*/src/*.rs \
- && cargo build --release --locked --target host-tuple \
+ && cargo build --release --locked --package raftsman-cli --target host-tuple \
  && sed -i 's/\r$//' deploy/image/* \
  && sh deploy/image/assemble.sh target/*/release/raftsman /bin/busybox /image \
  && install -D -m 644 LICENSE /image/usr/share/doc/raftsman/LICENSE \

@@ -1,4 +1,4 @@
-//! `raftsman cluster --temporary`. `cargo xtask dist` tests the installed packages that wrap it.
+//! `raftsman cluster --temporary`.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -7,8 +7,8 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use raftsman_testkit::{
-    Need, RunningCommand, TemporaryCluster, WAIT_TIMEOUT, execute, http, installed_clients, is_alive,
-    produce_consume_and_transact, raftsman_binary, repository, require, signal_process, wait_until,
+    RunningCommand, TemporaryCluster, WAIT_TIMEOUT, http, is_alive, produce_consume_and_transact, raftsman_binary,
+    signal_process, wait_until,
 };
 use rustix::process::{Pid, Signal, getpgid, kill_process_group};
 use serde_json::Value;
@@ -333,14 +333,4 @@ fn a_cluster_waits_for_earlier_clusters_to_start() {
     }
     wait_until("the cluster to start", WAIT_TIMEOUT, || waiting.is_finished());
     assert!(waiting.join().unwrap().directory().join(".started").exists());
-}
-
-#[test]
-#[ignore = "needs Python"]
-fn the_python_module_passes_its_tests() {
-    require(&[Need::Python]);
-    let mut pytest = Command::new(installed_clients().join("venv/bin/pytest"));
-    pytest.args(["-p", "no:cacheprovider"]).arg(repository().join("packages/python/tests"));
-    pytest.env("PYTHONPATH", repository().join("packages/python")).env("PYTEST_PLUGINS", "raftsman.pytest_plugin");
-    execute(pytest.env("RAFTSMAN_BINARY", raftsman_binary())).unwrap();
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
-# usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu
+# usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
+#                   | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -87,6 +87,9 @@ case $1 in
     command -v javac >/dev/null || apt_install openjdk-17-jdk-headless
     command -v openssl >/dev/null || apt_install openssl
     command -v mvn >/dev/null || apt_install maven
+    ;;
+  node)
+    command -v node >/dev/null || apt_install nodejs
     ;;
   kcat)
     command -v kcat >/dev/null || apt_install kcat

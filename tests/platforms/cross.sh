@@ -21,14 +21,13 @@ case ${1:-} in
     ;;
   build-arm64)
     export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc CFLAGS_aarch64_unknown_linux_gnu=-O0
-    # Optimizing these would take longer than the demo.
+    # An emulator is too slow for these without optimization.
     profile=()
-    for crate in log metadata records replica replication settings types; do
-      profile+=(--config "profile.dev.package.raftsman-$crate.opt-level=0")
+    for crate in core std h2 parking_lot sled tokio; do
+      profile+=(--config "profile.dev.package.$crate.opt-level=1")
     done
-    # The toolchain has only the source of this target's standard library. Debug assertions are too slow for an emulator.
-    RUSTC_BOOTSTRAP=1 RUSTFLAGS="-C debug-assertions=off" cross_cargo build -Z build-std --target "$arm64" "${profile[@]}" \
-      --config profile.dev.package.core.opt-level=1 --config profile.dev.package.std.opt-level=1
+    # The toolchain has only the source of this target's standard library.
+    RUSTC_BOOTSTRAP=1 cross_cargo build -Z build-std --target "$arm64" "${profile[@]}"
     ;;
   run-arm64)
     # The program starts copies of itself, so the kernel has to hand ARM64 programs to qemu. The rule matches the type and

@@ -58,7 +58,10 @@ fn the_readme_is_true() {
 fn each_cargo_command_of_the_readme_is_run_somewhere() {
     let ci = std::fs::read_to_string(repository().join(".ci/run")).expect("the script can be read");
     for command in Document::read("README.md").commands().filter(|command| command.starts_with("cargo ")) {
-        assert!(command == INSTALL || ci.lines().any(|line| line == format!("step {command}")), "{command}");
+        // The tests in `crates/cli/tests/quick` run these with the program that `cargo run` builds.
+        let is_trial = ["cargo run -- demo", "cargo run -- cluster"].contains(&command);
+        let is_step = ci.lines().any(|line| line == format!("step {command}"));
+        assert!(command == INSTALL || is_trial || is_step, "{command}");
     }
 }
 

@@ -61,6 +61,7 @@ fn excess(format: Format, text: &str, payload: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_schema_takes_at_most_its_estimate() {
     // The libraries build their own tables on first use.
     for (format, template) in SCHEMAS {

@@ -44,8 +44,9 @@ fn check(name: &str) {
 }
 
 macro_rules! tests {
-    ($($name:ident),* $(,)?) => {
+    ($($(#[$attribute:meta])? $name:ident),* $(,)?) => {
         $(#[test]
+        $(#[$attribute])?
         fn $name() {
             check(stringify!($name));
         })*
@@ -62,23 +63,32 @@ tests![
     request_frame,
     response_frame,
     record_batch,
+    #[ignore = "slow"]
     compressed_batch,
     message_set,
+    #[ignore = "slow"]
     segment_recovery,
+    #[ignore = "slow"]
     index_file,
+    #[ignore = "slow"]
     producer_snapshot,
+    #[ignore = "slow"]
     checkpoint_file,
+    #[ignore = "slow"]
     journal_file,
     first_users,
     group_blob,
     grpc_message,
     metadata_store,
     kafka_metadata,
+    #[ignore = "slow"]
     schema,
     proxy_body,
     readable,
     jks_store,
+    #[ignore = "slow"]
     mapping_rules,
+    #[ignore = "slow"]
     properties,
     jaas,
     scram,

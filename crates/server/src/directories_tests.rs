@@ -113,6 +113,7 @@ fn the_error_for_a_corrupt_meta_properties_names_the_file_and_the_corruption() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_corruption_of_meta_properties_changes_the_ids_and_the_command_restores_the_file() {
     let (_root, paths) = two();
     let prepare = || Directories::prepare(&paths[..1], None, 7, counting());

@@ -4,14 +4,16 @@ use std::sync::OnceLock;
 
 use crate::{execute, repository};
 
-/// The path of the `raftsman` program that is tested. `cargo xtask` names it in `RAFTSMAN_BINARY`.
-/// Without that it is built, in the same profile as the caller.
+/// The path of the `raftsman` program that is tested. `cargo xtask` names it in `RAFTSMAN_BINARY`,
+/// and cargo names it for the tests of its own package. Otherwise it is built, in the same profile as
+/// the caller.
 ///
 /// # Panics
 /// The build fails.
 pub fn raftsman_binary() -> PathBuf {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
-    BINARY.get_or_init(|| std::env::var_os("RAFTSMAN_BINARY").map_or_else(build, PathBuf::from)).clone()
+    let named = || ["RAFTSMAN_BINARY", "CARGO_BIN_EXE_raftsman"].into_iter().find_map(std::env::var_os);
+    BINARY.get_or_init(|| named().map_or_else(build, PathBuf::from)).clone()
 }
 
 fn build() -> PathBuf {
@@ -22,7 +24,7 @@ fn build() -> PathBuf {
     build
         .args(["build", "--quiet", "--package", "raftsman-cli"])
         .arg("--profile")
-        .arg(profile.file_name().filter(|name| *name != "debug").unwrap_or("dev".as_ref()));
+        .arg(profile.file_name().filter(|name| *name != "debug").unwrap_or("test".as_ref()));
     execute(&mut build).expect("the raftsman binary can be built");
     profile.join("raftsman")
 }

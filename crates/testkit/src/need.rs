@@ -17,6 +17,7 @@ pub enum Need {
     KafkaTools,
     /// A JDK and Maven.
     Jdk,
+    Node,
     Kcat,
     /// A Go toolchain.
     Go,
@@ -62,6 +63,7 @@ impl Need {
             Need::Python => "python",
             Need::KafkaTools => "java",
             Need::Jdk => "jdk",
+            Need::Node => "node",
             Need::Kcat => "kcat",
             Need::Go => "go",
             Need::Chromium => "chromium",

@@ -35,7 +35,7 @@ pub fn released_binary(release: &str) -> Result<PathBuf, String> {
         share_dependencies(&source).map_err(failed)?;
         let mut build = cargo();
         build.args(["build", "--quiet", "--package", "raftsman-cli", "--package", "features", "--bin", &name]);
-        build.arg("--target-dir").arg(target());
+        build.arg("--profile=test").arg("--target-dir").arg(target());
         execute(build.current_dir(&source).env("CARGO_INCREMENTAL", "0"))?;
         fs::rename(target().join("debug").join(&name), &binary).map_err(failed)?;
     }

@@ -10,7 +10,7 @@ use crate::root::root;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tier {
-    /// No `#[ignore]`.
+    /// No `#[ignore]`, or `#[ignore = "slow"]`, which only plain `cargo test` leaves out.
     OnlyRust,
     /// `#[ignore = "needs …"]`.
     Rest,
@@ -48,7 +48,8 @@ pub fn list(programs: &[TestProgram]) -> Result<Vec<Test>, String> {
             let reason = reasons.get(&path);
             let tier = tier(reason.map(String::as_str)).ok_or_else(|| {
                 format!(
-                    "no command runs {name}: the reason in its #[ignore] must start with `needs`, `long:` or `run by`"
+                    "no command runs {name}: the reason in its #[ignore] must be `slow`, or start with `needs`, \
+                     `long:` or `run by`"
                 )
             })?;
             let arguments = ["--include-ignored", "--nocapture", "--exact", &path].map(str::to_owned).to_vec();
@@ -73,7 +74,7 @@ pub fn kafkas_own_tests(list: &str, tier: Tier) -> Result<Test, String> {
 
 fn tier(reason: Option<&str>) -> Option<Tier> {
     match reason {
-        None => Some(Tier::OnlyRust),
+        None | Some("slow") => Some(Tier::OnlyRust),
         Some(reason) if reason.starts_with("needs ") => Some(Tier::Rest),
         Some(reason) if reason.starts_with("long: ") => Some(Tier::Long),
         Some(reason) if reason.starts_with("run by ") => Some(Tier::RunByOthers),
@@ -109,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_test_that_no_command_runs_has_no_tier() {
-        assert_eq!(tier(None), Some(Tier::OnlyRust));
+        assert_eq!([tier(None), tier(Some("slow"))], [Some(Tier::OnlyRust); 2]);
         assert_eq!(tier(Some("needs root")), Some(Tier::Rest));
         assert_eq!([tier(Some("")), tier(Some("flaky"))], [None, None]);
     }

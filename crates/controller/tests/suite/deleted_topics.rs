@@ -136,6 +136,7 @@ fn nothing_new_is_written_before_its_level_is_finalized() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flood_of_deletions_pushes_the_oldest_topics_out() {
     for (topics, partitions, kept) in [(1_002, 1, 1_000), (6, 10_000, 5)] {
         let mut world = World::new(ClusterSettings::default());

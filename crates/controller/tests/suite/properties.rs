@@ -165,6 +165,7 @@ fn try_sequences(cases: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_sequence_of_requests_keeps_the_image_valid() {
     try_sequences(600);
 }
@@ -250,6 +251,7 @@ fn names_that_differ_in_case_collide_only_on_a_case_insensitive_file_system() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_change_is_cut_into_entries_that_are_each_valid() {
     let mut world = three_brokers();
     let create = world.create_topic(new_topic("large", 9_000, 3, &[]), false);

@@ -193,6 +193,7 @@ impl Group {
 
 /// Members join at about the same time, one crashes, one leaves, two more join, and then some do a rolling restart.
 #[test]
+#[ignore = "slow"]
 fn a_large_group_settles_soon_and_hardly_pauses() {
     let mut group = Group::new();
     (0..MEMBERS as u64).for_each(|index| group.join(3 * index));

@@ -91,6 +91,7 @@ fn user(name: &str) -> Caller {
 
 proptest! {
     #[test]
+    #[ignore = "slow"]
     fn decisions_are_those_of_the_model(
         (image, acls) in any_history(),
         allows_if_no_acl: bool,

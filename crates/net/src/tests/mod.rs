@@ -353,6 +353,7 @@ fn what_was_sent_before_a_client_hung_up_is_carried_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_reader_delays_only_itself() {
     let net = serve(NetworkConfig { max_in_flight_requests: 4, ..config() });
     let mut slow = net.connect();

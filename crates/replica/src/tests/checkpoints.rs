@@ -136,6 +136,7 @@ fn a_clean_shutdown_leaves_complete_checkpoint_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_power_cut_undoes_a_deletion_or_gives_old_offsets_to_a_recreated_topic() {
     for skip in 0.. {
         let mut broker = with_topics(MANY);

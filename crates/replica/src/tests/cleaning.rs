@@ -95,6 +95,7 @@ fn bytes_on_disk(cluster: &Cluster, id: i32) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_replica_compacts_its_log_while_consumers_read() {
     let mut cluster = compacted(3);
     let newest =

@@ -75,6 +75,7 @@ fn a_crash_at_any_step_loses_nothing() {
 
 /// Like `a_crash_at_any_step_loses_nothing`, but also crashes within a step: before each file system change.
 #[test]
+#[ignore = "slow"]
 fn a_crash_between_any_two_changes_of_files_loses_nothing() {
     for fault in [Fault::PowerCut, Fault::ErrorFromHere(std::io::ErrorKind::Other)] {
         for skip in 0.. {

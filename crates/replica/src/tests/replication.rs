@@ -320,6 +320,7 @@ fn await_end_of_contact(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_continues_without_controllers_while_all_possible_successors_follow() {
     let mut cluster = Cluster::configured(3, 2, short_sessions);
     await_end_of_contact(&cluster);

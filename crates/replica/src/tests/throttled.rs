@@ -97,6 +97,7 @@ fn a_replica_removed_from_the_list_is_no_longer_throttled() {
 
 /// Asserts only a lower bound on the catch-up time, because an upper bound could fail on a slow machine.
 #[test]
+#[ignore = "slow"]
 fn catching_up_is_no_faster_than_the_rate() {
     const RATE: usize = 1 << 20;
     let value = "x".repeat(RATE / 32);

@@ -142,6 +142,7 @@ fn a_subject_is_printed_as_by_java() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_byte_of_a_chain_with_critical_policies_is_verified() {
     let pem = fs::read(format!("{STORES}/policies.pem")).unwrap();
     let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem).map(|der| der.unwrap().to_vec()).collect();

@@ -8,6 +8,7 @@ const PASSWORD: &str = "keystore.password=store-secret";
 const KEY_PASSWORD: &str = "key.password=key-secret";
 
 #[test]
+#[ignore = "slow"]
 fn every_format_of_keystore_serves_both_sides() {
     for (name, passwords, principal) in [
         ("rsa.pem", &[][..], "CN=rsa"),

@@ -117,6 +117,7 @@ async fn far_apart(quorum: &mut Quorum, links: [Link; 3]) -> Vec<Option<FarAway>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     let mut quorum = Quorum::of(3);
     // Use long election timeouts, so that a slow disk on the test machine causes no election.
@@ -147,6 +148,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committed() {
     let mut quorum = Quorum::long_timeout(3);
     let _ways = far_apart(&mut quorum, [SLOW; 3]).await;

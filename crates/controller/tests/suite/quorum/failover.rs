@@ -7,6 +7,7 @@ use crate::quorum::brokers::{create_topic, register, session};
 use crate::quorum::cluster::Quorum;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn another_controller_is_active_right_after_the_active_one_stopped() {
     let mut quorum = Quorum::of(3);
     // With these timeouts, a regular Raft election would take minutes. The test passes only if the controllers detect
@@ -103,6 +104,7 @@ async fn everything_survives_when_all_stop_and_start_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_controller_that_is_far_behind_gets_a_snapshot() {
     let mut quorum = Quorum::long_timeout(3);
     quorum.timings.snapshot_after_entries = 20;

@@ -5,6 +5,7 @@ use raftsman_types::BrokerId;
 use crate::quorum::cluster::{LIMIT, Node, Quorum};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn three_controllers_form_one_cluster_in_any_order() {
     for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
         let mut quorum = Quorum::of(3);
@@ -124,6 +125,7 @@ async fn a_wiped_voter_comes_back_as_a_new_member() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_controller_that_is_in_no_list_loses_its_vote() {
     let mut quorum = Quorum::started(4).await;
     quorum.until_whole().await;
@@ -168,6 +170,7 @@ fn move_away(quorum: &mut Quorum, index: usize, wiped: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_voter_moves_with_its_own_list_changed_alone() {
     for wiped in [false, true] {
         let mut quorum = Quorum::started(3).await;

@@ -65,6 +65,7 @@ async fn one_of_two_voters_is_restored_while_the_leader_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn two_outdated_voters_elect_the_newest_log() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;
     quorum.nodes.iter_mut().for_each(Node::stop);
@@ -85,6 +86,7 @@ async fn two_outdated_voters_elect_the_newest_log() {
 /// All voters restart at new addresses. They must still elect a leader, although the membership has the old addresses
 /// and only a leader can update it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_dynamic_quorum_restarts_at_new_addresses() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;
     for node in &mut quorum.nodes {

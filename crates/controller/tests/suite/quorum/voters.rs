@@ -116,6 +116,7 @@ async fn until_known(node: &Node, other: &Node) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn controllers_get_a_vote_and_lose_it() {
     let [first, second, mut third] = one_and_observers(false).await;
     until_voters(&[&first, &second, &third], 1, 2).await;

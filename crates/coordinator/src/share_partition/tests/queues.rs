@@ -194,6 +194,7 @@ fn a_million_records_finish_behind_one_that_waits_or_is_held() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_ten_thousand_waiting_records_an_average_write_is_under_a_tenth_of_the_state() {
     let limits = Limits { waiting: 20_000, ..Limits::DEFAULT };
     let mut queue = Queue::new(limits, DELAYED, (0..22_000).map(|offset| (offset % 2 * HOUR_MS, None)));

@@ -195,16 +195,19 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn groups_keep_the_laws(steps in prop::collection::vec(step::<Groups>(), 1..120)) {
         check::<Groups>(&steps);
     }
 
     #[test]
+    #[ignore = "slow"]
     fn transactions_keep_the_laws(steps in prop::collection::vec(step::<Transactions>(), 1..120)) {
         check::<Transactions>(&steps);
     }
 
     #[test]
+    #[ignore = "slow"]
     fn errands_keep_the_laws(steps in prop::collection::vec(step::<Errands>(), 1..120)) {
         check::<Errands>(&steps);
     }

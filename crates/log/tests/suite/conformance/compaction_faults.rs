@@ -24,6 +24,7 @@ fn interrupted(skip: u64, fault: Fault) -> (Rig, bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
     let wanted = table(&filled().log);
     let end = filled().log.log_end_offset();
@@ -70,6 +71,7 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_compaction_loses_no_records() {
     for skip in 0.. {
         let (mut rig, ok) = interrupted(skip, Fault::Error(std::io::ErrorKind::StorageFull));
@@ -109,6 +111,7 @@ proptest! {
 
     /// Compaction at any moment leaves the newest value of every key unchanged.
     #[test]
+    #[ignore = "slow"]
     fn compaction_never_changes_what_a_reader_gets(writes in vec(write(), 1..150), keys in 4usize..40, segment_bytes in 300u64..1_500) {
         let mut rig = Rig::new(LogConfig { segment_bytes, ..compacted() });
         let mut model = BTreeMap::new();

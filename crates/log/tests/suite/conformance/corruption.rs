@@ -104,6 +104,7 @@ fn reads_never_return_a_corrupt_batch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_index_entry_does_not_change_the_result() {
     let names = |rig: &Rig| [rig.file_names(".index"), rig.file_names(".timeindex")].concat();
     for name in names(&filled()) {

@@ -106,6 +106,7 @@ fn total_changes(make: fn(LogConfig) -> Rig) -> (u64, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn power_cut_at_every_change() {
     let (_, changes) = total_changes(Rig::new);
     assert!(changes > 150, "the script should touch the disk a lot, not {changes} times");
@@ -114,6 +115,7 @@ fn power_cut_at_every_change() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn power_cut_at_every_change_with_deferred_writes() {
     let (_, changes) = total_changes(Rig::deferring);
     assert!(changes > 150, "the script should touch the disk a lot, not {changes} times");

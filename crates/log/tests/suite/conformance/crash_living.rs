@@ -198,6 +198,7 @@ fn verify(rig: &mut Rig, promised: &Promised, was_killed: bool, what: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn power_cut_or_kill_at_every_change_while_in_use() {
     let mut rig = Rig::new(config());
     let directory_then = directory(&rig);

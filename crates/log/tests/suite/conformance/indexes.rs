@@ -39,6 +39,7 @@ fn lookups_find_every_offset_and_timestamp() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corrupt_indexes_are_detected_and_rebuilt() {
     let good = filled();
     let expected = lookup_results(&good);

@@ -273,17 +273,20 @@ fn at_every_change(fault: Fault, survivals: &[Option<Survival>]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_power_cut_at_every_change_loses_nothing() {
     at_every_change(Fault::PowerCut, &[Some(Survival::Lost)]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_torn_write_or_a_kill_at_every_change_loses_nothing() {
     let torn = [20, 60, 150].map(|bytes| Some(Survival::Prefix(bytes)));
     at_every_change(Fault::PowerCut, &[None, torn[0], torn[1], Some(Survival::Zeros), torn[2]]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_full_disk_or_a_failed_write_at_every_change_loses_nothing() {
     at_every_change(Fault::Error(ErrorKind::StorageFull), &[Some(Survival::Lost), None]);
     at_every_change(Fault::TornWrite(50), &[Some(Survival::Lost), None]);

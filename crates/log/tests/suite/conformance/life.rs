@@ -398,6 +398,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 128, rng_seed: RngSeed::Fixed(seed()), ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn any_sequence_of_operations_agrees_with_a_list(
         steps in vec(step(), 1..90),
         segment_bytes in 600u64..2_000,

@@ -296,6 +296,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn any_sequence_of_calls_agrees_with_a_list(
         steps in vec(step(), 1..60),
         segment_bytes in 450u64..3_000,

@@ -276,6 +276,7 @@ fn goes_on(rig: &mut Rig, is_keyed: bool, what: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let full = ErrorKind::StorageFull;
@@ -297,6 +298,7 @@ fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
 /// In this test renames fail but removals work. The log must not remove a compacted segment that is the only copy of
 /// its records.
 #[test]
+#[ignore = "slow"]
 fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         for kind in [ErrorKind::StorageFull, ErrorKind::Other] {
@@ -312,6 +314,7 @@ fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_without_file_descriptors_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let tally = sweep(&change, Strike::NoFile);

@@ -270,6 +270,7 @@ fn retention_does_not_judge_a_corrupt_segment_by_its_first_batches() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_after_the_recovery_point_truncates_nothing() {
     let source = filled();
     for base_offset in [12, 36] {

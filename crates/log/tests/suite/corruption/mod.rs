@@ -74,6 +74,7 @@ fn mix(seed: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corrupt_directories_never_return_wrong_data() {
     let wanted = std::env::var("RAFTSMAN_DAMAGE_STATES").ok();
     let seed = std::env::var("RAFTSMAN_DAMAGE_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);

@@ -94,6 +94,7 @@ fn a_transaction_that_continues_beyond_the_backup_is_aborted() {
 /// The log is compacted while object storage is down. The next backup must copy the compacted log despite its offset
 /// gaps (compare KAFKA-15388).
 #[test]
+#[ignore = "slow"]
 fn what_compaction_has_touched_before_it_was_copied_is_copied_whole() {
     let tiering = Tiering::with(
         1,

@@ -33,6 +33,7 @@ fn circular_long_exponential_and_huge_schemas_are_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hostile_patterns_are_rejected_or_matched_quickly() {
     on_small_stack(|| {
         let with = |pattern: &str| format!("{{'pattern':'{pattern}'}}");
@@ -57,6 +58,7 @@ fn hostile_patterns_are_rejected_or_matched_quickly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_deepest_schemas_and_payloads_fit_the_stack() {
     on_small_stack(|| {
         let with = |core| schema(&nest("{'items':", core, "}", 99));

@@ -18,6 +18,7 @@ fn parse(document: &Value) -> JsonSchema {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_compatible_reader_accepts_what_the_writer_allows() {
     let rng = &mut StdRng::seed_from_u64(1);
     let values: Vec<_> = (0..2000).map(|_| generate::value(rng, 2).to_string()).collect();

@@ -60,6 +60,7 @@ fn a_killed_node_is_restarted_and_a_stopped_cluster_keeps_its_data() {
     let mut cluster = start(dir.path(), base_port);
     let nodes = node_processes(&mut cluster);
     assert_eq!(nodes.len(), 3);
+    crate::unoptimized::check_notice(&cluster.output());
     let tools = Tools::at(format!("127.0.0.1:{base_port},127.0.0.1:{}", base_port + 1));
     tools.create_topic("orders", 3, 3);
 

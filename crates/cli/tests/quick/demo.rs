@@ -32,6 +32,7 @@ fn numbers(printed: &str) -> Vec<usize> {
 fn three_kills_lose_nothing() {
     let (code, printed) = play(&["--kills", "3"]);
     assert_eq!(code, Some(0), "{printed}");
+    crate::unoptimized::check_notice(&printed);
     let [acked, lost, duplicated, out_of_order] = numbers(&printed)[..] else { panic!("{printed}") };
     assert!(acked > 100, "{printed}");
     assert_eq!([lost, duplicated, out_of_order], [0, 0, 0], "{printed}");
