@@ -11,6 +11,10 @@ use crate::root::{root, target};
 /// the same features as the workspace does.
 const SYSTEM_TESTS: &str = "raftsman-tests";
 
+/// Gives the profile `test` the settings of `checked`. Unlike `--profile checked`, this builds in
+/// `target/debug`, so that CI's `cargo test` can share the build.
+pub const CHECKED_PROFILE: (&str, &str) = ("CARGO_PROFILE_TEST_INHERITS", "checked");
+
 /// A compiled test program.
 #[derive(Debug, Clone)]
 pub struct TestProgram {
@@ -89,11 +93,11 @@ fn test_targets(name: &str) -> Vec<String> {
     targets
 }
 
-fn programs(mut build: Command) -> Result<Vec<TestProgram>, String> {
-    // Unlike `--profile checked`, this builds in `target/debug`, so that CI's `cargo test` can share the build.
-    build.env("CARGO_PROFILE_TEST_INHERITS", "checked").arg("--profile=test");
-    build.args(["--locked", "--message-format=json-render-diagnostics"]).stderr(Stdio::inherit());
-    let output = build.output().map_err(|error| format!("cargo cannot be started: {error}"))?;
+/// Runs a build in the [checked profile](CHECKED_PROFILE), and returns its test programs.
+pub fn programs(mut build: Command) -> Result<Vec<TestProgram>, String> {
+    build.envs([CHECKED_PROFILE]).args(["--profile=test", "--locked", "--message-format=json-render-diagnostics"]);
+    let output =
+        build.stderr(Stdio::inherit()).output().map_err(|error| format!("cargo cannot be started: {error}"))?;
     if !output.status.success() {
         return Err("the build failed".to_owned());
     }

@@ -46,7 +46,7 @@ enum Command {
     Sim(Forwarded),
     /// Reintroduce known bugs, one at a time, and check that the tests catch each
     Bugs(bugs::Arguments),
-    /// Lint Python, JavaScript and shell scripts, and check their types; installs the tools
+    /// Lint Python, JavaScript, Java and shell scripts, and check their types; installs the tools
     Lint,
     /// Check crate dependencies, purity, sizes, forbidden code, and that the patches of known bugs
     /// apply

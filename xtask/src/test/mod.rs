@@ -3,11 +3,12 @@
 //! Reading order: [`catalog`] (which tests there are), [`pool`] (how they run), [`verdict`] (what
 //! a test's output means), [`report`].
 
-mod catalog;
-mod pool;
+pub mod catalog;
+pub mod pool;
 mod report;
-mod verdict;
+pub mod verdict;
 
+use std::ops::ControlFlow;
 use std::time::Instant;
 
 use catalog::{Test, Tier};
@@ -57,7 +58,8 @@ pub fn run(Arguments { filters, rest, long, package, stress }: &Arguments) -> Re
     if chosen.is_empty() {
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }
-    let mut pool = Pool::new(&programs)?;
+    let mut pool = Pool::new(crate::root::target())?;
+    pool.use_programs(&programs, crate::cargo::binary(&programs));
     let Some(rounds) = stress else { return run_tests(chosen, &left_out, pool) };
     pool.at_once *= 3;
     let round =
@@ -77,6 +79,7 @@ pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), S
     }
     let mut test = std::process::Command::new(&programs.first().ok_or("cargo built no test program")?.path);
     test.args(["--ignored", "--nocapture", "--test-threads=1", "--exact"]).args(names);
+    test.envs([crate::cargo::CHECKED_PROFILE]);
     test.env("RAFTSMAN_BINARY", crate::cargo::binary(&programs)).envs(environment.iter().copied());
     crate::cargo::execute(&mut test).map_err(|_| "failed: the output above says why".to_owned())
 }
@@ -84,6 +87,9 @@ pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), S
 fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), String> {
     let began = Instant::now();
     let mut report = Report::new(tests.len(), std::env::var("CI").as_deref() == Ok("true"));
-    pool.run(tests, |run| report.add(&run))?;
+    pool.run(tests, |run| {
+        report.add(&run);
+        ControlFlow::Continue(())
+    })?;
     report.finish(left_out, began.elapsed())
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
+use std::ops::ControlFlow;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -16,7 +17,7 @@ use tempfile::TempDir;
 
 use super::catalog::{Test, Tier};
 use super::verdict::{Verdict, judge};
-use crate::cargo::{TestProgram, binary};
+use crate::cargo::{CHECKED_PROFILE, TestProgram};
 use crate::root::target;
 
 /// How many tests run at a time per core. Tests with clusters wait about half of the time.
@@ -40,6 +41,8 @@ pub struct Run {
 pub struct Pool {
     /// How many tests run at a time.
     pub at_once: usize,
+    /// Replaces the timeouts of the tiers.
+    pub timeout: Option<Duration>,
     directory: PathBuf,
     environment: Vec<(&'static str, PathBuf)>,
     /// How long each test took when it last ran, in milliseconds.
@@ -52,16 +55,15 @@ struct Running {
     test: Test,
     child: Child,
     began: Instant,
+    timeout: Duration,
     log: PathBuf,
     temporary: TempDir,
 }
 
 impl Pool {
-    pub fn new(programs: &[TestProgram]) -> Result<Pool, String> {
-        let directory = target().join("tests");
-        let mut environment = vec![("RAFTSMAN_BINARY", binary(programs)), ("CARGO_TARGET_DIR", target())];
-        let controller = programs.iter().find(|program| program.package == "controller" && program.is_unit);
-        environment.extend(controller.map(|program| ("RAFTSMAN_CONTROLLER_TESTS", program.path.clone())));
+    /// The output of the tests goes to `tests` in this directory.
+    pub fn new(parent: PathBuf) -> Result<Pool, String> {
+        let directory = parent.join("tests");
         let durations =
             fs::read(directory.join("durations.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
         let is_interrupted = Arc::new(AtomicBool::new(false));
@@ -69,11 +71,25 @@ impl Pool {
             signal_hook::flag::register(signal, is_interrupted.clone()).map_err(|error| error.to_string())?;
         }
         let at_once = TESTS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
-        Ok(Pool { at_once, directory, environment, durations: durations.unwrap_or_default(), is_interrupted })
+        let durations = durations.unwrap_or_default();
+        Ok(Pool { at_once, timeout: None, directory, environment: Vec::new(), durations, is_interrupted })
     }
 
-    /// Runs the tests, and reports each as it ends.
-    pub fn run(&mut self, mut tests: Vec<Test>, mut ended: impl FnMut(Run)) -> Result<(), String> {
+    /// Tells the tests which programs to start, so that they do not build their own.
+    pub fn use_programs(&mut self, programs: &[TestProgram], binary: PathBuf) {
+        self.environment = vec![("RAFTSMAN_BINARY", binary), ("CARGO_TARGET_DIR", target())];
+        let controller = programs.iter().find(|program| program.package == "controller" && program.is_unit);
+        self.environment.extend(controller.map(|program| ("RAFTSMAN_CONTROLLER_TESTS", program.path.clone())));
+    }
+
+    /// # Errors
+    /// A signal has asked this program to end.
+    pub fn check_interruption(&self) -> Result<(), String> {
+        if self.is_interrupted.load(Ordering::Relaxed) { Err("interrupted".to_owned()) } else { Ok(()) }
+    }
+
+    /// Runs the tests, and reports each as it ends. If `ended` breaks, the other tests are killed.
+    pub fn run(&mut self, mut tests: Vec<Test>, mut ended: impl FnMut(Run) -> ControlFlow<()>) -> Result<(), String> {
         // The longest tests start first (`pop` takes from the end), so that no core is idle while
         // the last one runs.
         tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
@@ -88,15 +104,15 @@ impl Pool {
                 running.push(self.start(test).map_err(|error| format!("{name} cannot be started: {error}"))?);
             }
             std::thread::sleep(POLL_INTERVAL);
-            if self.is_interrupted.load(Ordering::Relaxed) {
-                return Err("interrupted".to_owned());
-            }
+            self.check_interruption()?;
             for at in (0..running.len()).rev() {
                 if let Some(run) = running[at].outcome(cpu).map_err(|error| error.to_string())? {
                     cpu += run.cpu;
                     running.swap_remove(at);
                     self.durations.insert(run.test.name.clone(), run.took.as_millis() as u64);
-                    ended(run);
+                    if ended(run).is_break() {
+                        return Ok(());
+                    }
                 }
             }
         }
@@ -111,13 +127,23 @@ impl Pool {
         let temporary = tempfile::Builder::new().prefix("raftsman-").tempdir()?;
         let mut command = Command::new(&test.program);
         command.args(&test.arguments).current_dir(&test.directory).process_group(0);
-        command.envs(self.environment.iter().cloned()).env("TMPDIR", temporary.path());
+        command.envs(self.environment.iter().cloned()).envs([CHECKED_PROFILE]).env("TMPDIR", temporary.path());
         if test.tier == Tier::OnlyRust {
             command.env("RAFTSMAN_TEST_NEEDS_ONLY_RUST", "1");
         }
         let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()?;
-        Ok(Running { test, child, began: Instant::now(), log, temporary })
+        let timeout = self.timeout.unwrap_or_else(|| timeout_of(test.tier));
+        Ok(Running { test, child, began: Instant::now(), timeout, log, temporary })
     }
+}
+
+/// The time after which a test counts as hung.
+fn timeout_of(tier: Tier) -> Duration {
+    Duration::from_mins(match tier {
+        Tier::OnlyRust => 10,
+        Tier::Rest => 40,
+        Tier::Long | Tier::RunByOthers => 120,
+    })
 }
 
 /// Estimates the duration of a test that has not run here yet. Tests that build something take
@@ -138,7 +164,8 @@ fn guess_ms(test: &Test) -> u64 {
         {
             600_000
         }
-        name if name.starts_with("tests/") => 10_000,
+        name if name.starts_with("tests/") || name.starts_with("cli/") => 10_000,
+        _ if test.reason == "slow" => 2_000,
         _ => 0,
     }
 }
@@ -156,20 +183,11 @@ impl Running {
         let took = self.began.elapsed();
         let verdict = match self.child.try_wait()? {
             Some(status) => judge(status.code(), &String::from_utf8_lossy(&fs::read(&self.log)?)),
-            None if took > self.limit() => Verdict::Failed(format!("it did not end within {:?}", self.limit())),
+            None if took > self.timeout => Verdict::TimedOut(self.timeout),
             None => return Ok(None),
         };
         let cpu = cpu_of_ended_children()?.saturating_sub(cpu_of_earlier);
         Ok(Some(Run { test: self.test.clone(), verdict, took, cpu, log: self.log.clone() }))
-    }
-
-    /// The time after which the test counts as hung.
-    fn limit(&self) -> Duration {
-        Duration::from_mins(match self.test.tier {
-            Tier::OnlyRust => 10,
-            Tier::Rest => 40,
-            Tier::Long | Tier::RunByOthers => 120,
-        })
     }
 }
 

@@ -46,17 +46,20 @@ impl Report {
                 self.failed.push(format!("{name}: CI must not skip: {why}"));
                 "FAILED"
             }
-            Verdict::Failed(why) => {
-                self.failed.push(format!("{name}: {why}\n    {}", run.log.display()));
-                show_output(run);
-                "FAILED"
-            }
+            Verdict::Failed(why) => self.fail(run, why),
+            Verdict::TimedOut(timeout) => self.fail(run, &format!("it did not end within {timeout:?}")),
         };
         if run.verdict != Verdict::Passed || run.took >= SLOW {
             let ended = self.passed + self.failed.len() + self.skipped.len();
             let (took, cpu) = (run.took.as_secs_f64(), run.cpu.as_secs_f64());
             println!("{ended:>5}/{} {word:<7} {took:>6.1} s, CPU {cpu:>5.1} s  {name}", self.total);
         }
+    }
+
+    fn fail(&mut self, run: &Run, why: &str) -> &'static str {
+        self.failed.push(format!("{}: {why}\n    {}", run.test.name, run.log.display()));
+        show_output(run);
+        "FAILED"
     }
 
     /// # Errors

@@ -3,6 +3,8 @@
 //! Every failure is final, including a timeout, which may be a hang. So is a panic that the test has
 //! not noticed, such as one in a task of a node.
 
+use std::time::Duration;
+
 /// Precedes the location of a panic. The panic's message is on the next line.
 const PANIC: &str = " panicked at ";
 /// Prefixes of the lines in which the testkit reports a crashed node or a wrong log while a test
@@ -16,6 +18,8 @@ pub enum Verdict {
     /// This machine lacks something that the test needs.
     Skipped(String),
     Failed(String),
+    /// The test was killed after this time.
+    TimedOut(Duration),
 }
 
 /// `exit_code` is `None` if a signal ended the test.

@@ -1,5 +1,7 @@
-//! `cargo xtask lint`: lints Python, JavaScript and shell scripts, and checks the types of all but
-//! tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
+//! `cargo xtask lint`: lints Python, JavaScript, Java and shell scripts, and checks the types of all
+//! but tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
+
+mod java;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -11,16 +13,18 @@ use crate::root::{root, target};
 /// # Errors
 /// A tool cannot be installed, or has findings.
 pub fn run() -> Result<(), String> {
-    install()?;
+    ["python", "linters", "jdk"].into_iter().try_for_each(install)?;
     let files = checked_files()?;
-    let findings = check(&root(), &files.iter().map(String::as_str).collect::<Vec<_>>())?;
+    let files = Vec::from_iter(files.iter().map(String::as_str));
+    let mut findings = check(&root(), &files)?;
+    findings.extend(java::check(&root(), &files, &read(".ci/older-java.txt")?)?.map(|finding| ("javac", finding)));
     findings.iter().for_each(|(tool, finding)| eprintln!("--- {tool} ---\n{finding}"));
     if findings.is_empty() { Ok(()) } else { Err("lint: there are findings".to_owned()) }
 }
 
 /// The files of the repository, except those in `.ci/older-scripts.txt`.
 pub fn checked_files() -> Result<Vec<String>, String> {
-    let older = std::fs::read_to_string(root().join(".ci/older-scripts.txt")).map_err(|error| error.to_string())?;
+    let older = read(".ci/older-scripts.txt")?;
     let mut git = Command::new("git");
     let listed = output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]), &root())?;
     if !listed.status.success() {
@@ -31,10 +35,12 @@ pub fn checked_files() -> Result<Vec<String>, String> {
     Ok(listed.lines().filter(is_new).map(str::to_owned).collect())
 }
 
-fn install() -> Result<(), String> {
-    ["python", "linters"]
-        .iter()
-        .try_for_each(|name| execute(Command::new("bash").args(["tests/compat/install.sh", name])))
+fn read(path: &str) -> Result<String, String> {
+    std::fs::read_to_string(root().join(path)).map_err(|error| format!("{path}: {error}"))
+}
+
+fn install(name: &str) -> Result<(), String> {
+    execute(Command::new("bash").args(["tests/compat/install.sh", name]))
 }
 
 /// Runs ruff on a directory and the other tools on these files in it. Returns the tools that found
@@ -99,7 +105,7 @@ mod tests {
     #[test]
     #[ignore = "needs Python and Node.js"]
     fn each_tool_finds_what_is_planted_in_new_files_only() {
-        install().unwrap_or_else(|why| panic!("skipped: {why}"));
+        ["python", "linters"].into_iter().try_for_each(install).unwrap_or_else(|why| panic!("skipped: {why}"));
         let directory = tempfile::tempdir().unwrap();
         let files = [
             ("older.js", "export function twice(n) {\n  return 2 * n;\n}\n"),
