@@ -1,4 +1,4 @@
-# Runs .ci/run, and for a version tag builds the packages and the image as artifacts. It publishes nothing.
+# Runs .ci/run and the trial of the README.
 # This workflow passes actionlint, but has not run on GitHub yet.
 name: CI
 
@@ -6,7 +6,7 @@ on:
   pull_request:
   push:
     branches: [main]
-    tags: ["v*"]
+  workflow_call:
 
 permissions:
   contents: read
@@ -44,27 +44,17 @@ jobs:
               rustup component add clippy rustfmt
               .ci/run'
 
-  packages:
-    if: github.ref_type == 'tag'
-    needs: test
+  # .ci/run uses another profile, so this job runs the README's commands as a newcomer does.
+  trial:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - name: Check that the tag matches the version
-        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - name: Install Rust and BusyBox
+      - name: Install Rust
         run: |
           rustup toolchain install "$RUST_VERSION" --profile minimal
           rustup default "$RUST_VERSION"
-          sudo apt-get update
-          sudo apt-get install --yes busybox-static
-      - name: Build and test the packages and the image
-        run: cargo xtask dist
-      - uses: actions/upload-artifact@v4
-        with:
-          name: raftsman-${{ github.ref_name }}
-          path: target/dist/raftsman*
-          if-no-files-found: error
+      - run: cargo run -- demo
+      - run: cargo test

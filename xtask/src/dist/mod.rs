@@ -92,7 +92,9 @@ fn build() -> Result<PathBuf, String> {
     }
     execute(&mut build)?;
     let program = target().join(triple).join("release/raftsman");
-    size::check(&program, size::MAX_TEXT_BYTES)?;
+    if cfg!(target_arch = "x86_64") {
+        size::check(&program, size::MAX_TEXT_BYTES)?;
+    }
     Ok(program)
 }
 
@@ -135,11 +137,11 @@ impl Product {
 
     /// The commented `server.properties`, with this directory for the data.
     fn properties(&self, data: &str) -> io::Result<String> {
-        let text = fs::read_to_string(root().join("deploy/config/server.properties"))?;
-        let (before, after) = ("log.dirs=/var/lib/raftsman\n", format!("log.dirs={data}\n"));
+        let text = fs::read_to_string(root().join("config/server.properties"))?;
+        let (before, after) = ("log.dirs=raftsman-data/server\n", format!("log.dirs={data}\n"));
         match text.contains(before) {
             true => Ok(text.replace(before, &after)),
-            false => Err(io::Error::other("deploy/config/server.properties has no log.dirs=/var/lib/raftsman")),
+            false => Err(io::Error::other("config/server.properties has no log.dirs=raftsman-data/server")),
         }
     }
 

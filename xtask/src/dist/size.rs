@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-/// The budget for the `.text` section of the static binary, as stated in `docs/performance.md`.
+/// The budget for the `.text` section of the static binary for x86-64, as stated in `docs/performance.md`.
 pub(super) const MAX_TEXT_BYTES: u64 = 35_000_000;
 
 /// # Errors
