@@ -6,7 +6,7 @@
 //! `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is set:
 //!
 //! ```text
-//! RAFTSMAN_POWER_CUT_TRIALS=200 cargo test -p raftsman-tests -- --ignored --nocapture power_cuts::
+//! RAFTSMAN_POWER_CUT_TRIALS=200 cargo xtask test --rest -p tests power_cuts::
 //! ```
 
 mod leftovers;
