@@ -1,13 +1,12 @@
 //! Writes audit log entries for changes that do not pass through the controller.
 
-use raftsman_metadata::Authorizer;
 use raftsman_types::Caller;
 
 /// Writes an audit log entry, if this caller is audited. `change` returns a description of the change, which may
 /// contain text from the client. The description is logged as a `tracing` field, because fields are quoted and the
 /// message is not.
-pub(crate) fn write(authorizer: &Authorizer, caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
-    if authorizer.audits(caller) {
+pub(crate) fn write(caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
+    if caller.is_audited() {
         let change = change();
         tracing::info!(
             target: "raftsman_audit::change",

@@ -18,6 +18,7 @@ pub mod metrics;
 pub mod peers;
 pub mod quotas;
 mod reserved_read;
+mod retry_log;
 pub mod schemas;
 pub mod share;
 pub mod sim;

@@ -140,12 +140,6 @@ impl Authorizer {
         })
     }
 
-    /// Whether the audit log records this caller's changes. Internal operations and anonymous clients of an
-    /// unsecured cluster are not audited.
-    pub fn audits(&self, caller: &Caller) -> bool {
-        caller.principal != Principal::Node && (self.is_configured() || caller.principal != Principal::anonymous())
-    }
-
     /// Whether an ACL can revoke this caller's ClusterAction permission.
     pub fn may_revoke_cluster_action(&self, caller: &Caller) -> bool {
         self.asked(caller, Operation::ClusterAction).is_some_and(|(Standard { settings, .. }, asked)| {

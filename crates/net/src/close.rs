@@ -7,10 +7,17 @@ use std::borrow::Cow;
 pub struct CloseReason {
     /// The reason, for the log.
     pub reason: Cow<'static, str>,
+    /// Whether the log has already stated the cause, so that each connection is logged only at level debug.
+    pub(crate) is_logged: bool,
 }
 
 impl CloseReason {
     pub fn because(reason: impl Into<Cow<'static, str>>) -> CloseReason {
-        CloseReason { reason: reason.into() }
+        CloseReason { reason: reason.into(), is_logged: false }
+    }
+
+    /// For a state of the node that closes every connection, and that the node logs itself.
+    pub fn already_logged(reason: &'static str) -> CloseReason {
+        CloseReason { reason: reason.into(), is_logged: true }
     }
 }

@@ -10,6 +10,8 @@ use parking_lot::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, StableSort, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
+use crate::LastingCauses;
+
 /// An incident's aggregated line is logged once the incident has not recurred for this long.
 const QUIET: Duration = Duration::from_millis(500);
 /// An incident that keeps recurring is logged at this interval.
@@ -66,6 +68,16 @@ impl Incident {
                 Level::ERROR
             }
             _ => Level::WARN,
+        }
+    }
+
+    /// Identifies the failure of an operation that is retried.
+    fn lasting_cause(&self, partitions: usize) -> Option<String> {
+        match self {
+            Incident::IsrChangeUnconfirmed(_) | Incident::RemoteChangeUnconfirmed(_) => Some(format!("{self:?}")),
+            // One unreadable object must not hide an outage of the whole object storage.
+            Incident::CopyFailed | Incident::RemoteReadFailed => Some(format!("{self:?} {partitions}")),
+            _ => None,
         }
     }
 
@@ -185,6 +197,7 @@ struct LostConnection {
 pub(crate) struct Incidents {
     tallies: Mutex<BTreeMap<Incident, IncidentCount>>,
     connections: Mutex<BTreeMap<BrokerId, LostConnection>>,
+    causes: Mutex<LastingCauses>,
 }
 
 impl Incidents {
@@ -217,6 +230,9 @@ impl Incidents {
     /// Removes the incidents that are due to be logged, and returns one log line for each, oldest incident first.
     pub fn take_due(&self, now: MonotonicTime) -> Vec<(Level, String)> {
         let mut due: Vec<_> = self.tallies.lock().extract_if(.., |_, tally| tally.due() <= now).collect();
+        due.retain(|(incident, tally)| {
+            incident.lasting_cause(tally.count).is_none_or(|cause| self.causes.lock().is_new(now, cause))
+        });
         due.stable_sort_by_key(|(_, tally)| tally.first);
         due.iter().map(|(incident, tally)| (incident.level(), incident.line(&tally.partitions()))).collect()
     }

@@ -50,6 +50,11 @@ impl Caller {
         Caller { principal, address: None, listener: None, client_id: None, is_by_token: false }
     }
 
+    /// Whether the audit log records this caller's changes. Internal operations are not audited.
+    pub fn is_audited(&self) -> bool {
+        self.principal != Principal::Node
+    }
+
     /// This caller for a request with that client id.
     pub fn with_client_id(&self, client_id: Option<&str>) -> Caller {
         Caller { client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from), ..self.clone() }

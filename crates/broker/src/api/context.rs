@@ -45,7 +45,7 @@ pub struct Context<S = BrokerState> {
 impl Context {
     /// Records a completed change in the audit log. `change` returns the description of the change.
     pub(super) fn audit(&self, change: impl FnOnce() -> String) {
-        crate::audit::write(self.authorizer(), &self.caller, "changed", change);
+        crate::audit::write(&self.caller, "changed", change);
     }
 
     /// Returns the request version, client id and client host to pass to a coordinator.

@@ -15,7 +15,7 @@ use super::registry::Call;
 /// # Errors
 /// The request is not a Metadata request for named topics, so the connection is closed.
 pub(super) fn reject(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
-    let not_yet = || CloseReason::because("this broker has not joined its cluster yet; its log says what it waits for");
+    let not_yet = || CloseReason::already_logged("this broker has not joined its cluster yet");
     if key != ApiKey::Metadata {
         return Err(not_yet());
     }

@@ -52,12 +52,11 @@ pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardD
                 return;
             }
             Err(error) => {
-                let text =
-                    format!("the coordinator of {}-{} is not loaded yet: {error}", M::TOPIC, driver.at.partition);
+                let what = format!("the coordinator of {}-{} is not loaded yet", M::TOPIC, driver.at.partition);
                 if started.elapsed() < COMMIT_WAIT {
-                    tracing::debug!("{text}");
+                    tracing::debug!("{what}: {error}");
                 } else {
-                    runtime.report(Line::warning("failed loads of a coordinator", text));
+                    runtime.report(Line::retried("failed loads of a coordinator", &what, &error));
                 }
                 tokio::time::sleep(RETRY).await;
             }

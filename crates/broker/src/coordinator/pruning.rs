@@ -49,8 +49,8 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
         return next;
     }
     let report = |driver: &Driver, error: String| {
-        let text = format!("{SHARE_STATE_TOPIC}-{} is pruned later: {error}", driver.at.partition);
-        runtime.report(Line::warning("failed prunings of share state", text));
+        let what = format!("{SHARE_STATE_TOPIC}-{} is pruned later", driver.at.partition);
+        runtime.report(Line::retried("failed prunings of share state", &what, &error));
     };
     for (driver, offset) in obsolete.into_iter().filter(|(driver, _)| !driver.is_retired()) {
         if let Err(error) = runtime.log.delete_before(driver.at, offset) {

@@ -329,7 +329,12 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     fn handle_append_error(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {
-        self.report_rejection(records, error);
+        if matches!(error, AppendError::Invalid { .. } | AppendError::InvalidProducerEpoch(_)) {
+            self.report_rejection(records, error);
+        } else {
+            let what = format!("the coordinator could not write to {}-{}", M::TOPIC, self.at.partition);
+            self.runtime.report(Line::retried("rejected writes of a coordinator", &what, error));
+        }
         match error {
             _ if is_partial => Written::Unknown,
             AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition => {
@@ -414,12 +419,9 @@ impl<M: Machine> ShardDriver<M> {
                 return Some(COMMIT_RETRY);
             }
             Err(error) => {
-                let text = format!(
-                    "the coordinator's records in {}-{} were not committed: {error}",
-                    M::TOPIC,
-                    self.at.partition
-                );
-                self.runtime.report(Line::warning("uncommitted writes of a coordinator", text));
+                let what =
+                    format!("the coordinator's records in {}-{} were not committed", M::TOPIC, self.at.partition);
+                self.runtime.report(Line::retried("uncommitted writes of a coordinator", &what, &error));
                 self.on_commit_failed(newest);
             }
         }

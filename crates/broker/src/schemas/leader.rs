@@ -134,7 +134,7 @@ impl SchemaService {
             Err(error) => return Err(rejected(&error)),
         };
         let verdict = if committed.is_ok() { "changed" } else { "may have changed" };
-        crate::audit::write(&self.0.config.authorizer, caller, verdict, || {
+        crate::audit::write(caller, verdict, || {
             let RestRequest { method, path, query, .. } = request;
             let mark = if query.is_empty() { "" } else { "?" };
             format!("schema registry: {method} {path}{mark}{query}{}", decision.response.summary())

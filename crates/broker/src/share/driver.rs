@@ -396,7 +396,9 @@ impl Driver {
                 }
                 // The outcome is unknown, so the changes are written again.
                 Err(error) if is_temporary(error) && self.is_leader() => {
-                    tracing::warn!(group = %self.key.group, partition = %self.at, %error, "a share group's state is not stored yet");
+                    if crate::retry_log::is_new("storing share state", &error) {
+                        tracing::warn!(group = %self.key.group, partition = %self.at, %error, "a share group's state is not stored yet");
+                    }
                 }
                 Err(error) => {
                     let error = if is_temporary(error) { ErrorCode::NotLeaderOrFollower } else { error };

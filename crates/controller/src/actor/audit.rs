@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_metadata::{Authorizer, ConfigResourceType, MetadataImage, MetadataRecord};
+use raftsman_metadata::{ConfigResourceType, MetadataImage, MetadataRecord};
 use raftsman_settings::ConfigKey;
 use raftsman_types::{Caller, TopicId};
 
@@ -21,14 +21,9 @@ pub struct Audit {
 
 impl Audit {
     /// Builds the audit entry for an outcome that was decided on `image`. `None` if there is nothing to log.
-    pub(super) fn of(
-        authorizer: &Authorizer,
-        request: &Request,
-        image: &MetadataImage,
-        outcome: &Outcome,
-    ) -> Option<Audit> {
+    pub(super) fn of(request: &Request, image: &MetadataImage, outcome: &Outcome) -> Option<Audit> {
         let Request::Forwarded(forwarded) = request else { return None };
-        (!outcome.entries.is_empty() && authorizer.audits(&forwarded.caller)).then(|| Audit {
+        (!outcome.entries.is_empty() && forwarded.caller.is_audited()).then(|| Audit {
             caller: forwarded.caller.clone(),
             changes: changes(image, outcome.records()),
             is_certain: true,
@@ -159,7 +154,7 @@ mod tests {
         let mut bench = Bench::with_broker();
         let topic = CreatableTopic { name: "t".into(), num_partitions: 2, replication_factor: 1, ..Default::default() };
         let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics: vec![topic], ..Default::default() });
-        let (sender, caller) = (bench.reference(1), Caller::of(Principal::User("ann".into())));
+        let (sender, caller) = (bench.reference(1), Caller::of(Principal::anonymous()));
         let changes = vec!["created topic t".to_owned(), "added 2 partitions of topic t".to_owned()];
         let expected = Effect::Audit(Audit { caller: caller.clone(), changes, is_certain: true });
         bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request, survey: None })));

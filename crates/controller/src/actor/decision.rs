@@ -69,7 +69,7 @@ impl PendingDecision {
             CurrentReports { now: self.now, image: &self.image, reports: &self.reports, returns: &self.returns };
         let incident =
             request.as_ref().and_then(|it| incidents.describe(&self.origin, it, &self.image, &reports, &outcome));
-        let audit = request.as_ref().and_then(|it| Audit::of(&self.config.authorizer, it, &self.image, &outcome));
+        let audit = request.as_ref().and_then(|it| Audit::of(it, &self.image, &outcome));
         Box::new(FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents })
     }
 

@@ -38,7 +38,7 @@ pub(super) async fn change(
     if let Err(error) = &done {
         tracing::info!(client = %caller.host(), "the voters are not changed: {}", error.message);
     }
-    if done.is_ok() && quorum.authorizer.audits(&caller) {
+    if done.is_ok() && caller.is_audited() {
         let change = match &change {
             Change::Add(add) => format!("added voter {}", add.voter_id),
             Change::Remove(remove) => format!("removed voter {}", remove.voter_id),

@@ -154,8 +154,12 @@ impl Segment {
             Err(FindError::Storage(_)) => return found,
         };
         if misled {
-            tracing::warn!(segment = %path.display(), offset, "an index entry is wrong; looking from the segment's start");
-            return self.find_from(file, &path, None, offset);
+            let again = self.find_from(file, &path, None, offset);
+            // An intact segment has no batch at or after its end.
+            if !matches!((&found, &again), (Ok(None), Ok(None))) {
+                tracing::warn!(segment = %path.display(), offset, "an index entry is wrong; looking from the segment's start");
+            }
+            return again;
         }
         found
     }

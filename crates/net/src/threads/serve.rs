@@ -82,6 +82,7 @@ impl ListenerState {
         match end {
             End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
             End::Idle(_) | End::FirstRequest(_) | End::Refresh => tracing::debug!(%client, "closed: {end}"),
+            End::CloseReason(reason) if reason.is_logged => tracing::debug!(%client, "closed: {end}"),
             // This arm has no rate limit, so it excludes rejected clients, which reconnect immediately and would flood
             // the log. They are left to the next arm, which is rate-limited.
             _ if is_known && !matches!(end, End::Frame(FrameError::Tls) | End::Full | End::Silent(_)) => {

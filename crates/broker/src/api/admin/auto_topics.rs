@@ -21,16 +21,17 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
     let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
     let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
+    let log_failure = |cause: &str| {
+        if crate::retry_log::is_new("creating topics", &cause) {
+            tracing::warn!(topics = ?names, "auto-creation of topics failed: {cause}");
+        }
+    };
     let response = match asked {
         Ok(Ok(response)) => response,
         Ok(Err(rejection)) => {
-            tracing::warn!(topics = ?names, "auto-creation of topics failed: {}", rejection.message.as_deref().unwrap_or_default());
-            return;
+            return log_failure(rejection.message.as_deref().unwrap_or_default());
         }
-        Err(error) => {
-            tracing::warn!(topics = ?names, "auto-creation of topics failed: {error}");
-            return;
-        }
+        Err(error) => return log_failure(&error.to_string()),
     };
     for topic in response.topics.iter().filter(|topic| topic.error_code != 0) {
         let why = topic.error_message.as_deref().unwrap_or_default();

@@ -78,7 +78,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
         return missing.map_or(Ok(()), |(name, _)| Err(unknown(name)));
     }
     // The audit line is written first, because the new levels may silence the audit log.
-    crate::audit::write(ctx.authorizer(), &ctx.caller, "changing", || format!("set log levels {changes:?}"));
+    crate::audit::write(&ctx.caller, "changing", || format!("set log levels {changes:?}"));
     loggers.alter(&changes).map_err(|error| unknown(&error.0))?;
     tracing::info!(client = %ctx.peer.address, "log levels were changed");
     Ok(())

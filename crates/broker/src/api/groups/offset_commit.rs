@@ -29,9 +29,7 @@ pub async fn handle(
     let store = async |known| {
         response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
     };
-    // An offset commit by the web console is an offset reset, and is written to the audit log. Resets by other clients
-    // are not audited, because they look the same as ordinary commits by consumers that assign their own partitions.
-    let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
+    let reset = ctx.caller.client_id.as_deref().is_some_and(is_admin_client).then(|| request.group_id.clone());
     let reply = commit(ctx, request, names_ids, store).await?;
     if let Some(group) = reset {
         for topic in reply.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
@@ -39,6 +37,12 @@ pub async fn handle(
         }
     }
     Ok(reply)
+}
+
+/// Whether this is the default client ID of the console, of Raftsman's commands or of Java's admin client. Their commits
+/// are offset resets. Only the client ID tells a reset from a commit by a consumer that assigns its own partitions.
+fn is_admin_client(client_id: &str) -> bool {
+    [console_user::CLIENT_ID, "raftsman-admin", "admin"].contains(&client_id) || client_id.starts_with("adminclient-")
 }
 
 /// Rejects the partitions that do not exist or that the client may not read, and passes the other partitions to

@@ -46,7 +46,9 @@ impl ProducerIds {
             let ids = Arc::clone(&ids);
             async move {
                 ids.next().await.map_err(|error| {
-                    tracing::info!("cannot allocate a producer id: {error}");
+                    if crate::retry_log::is_new("allocating producer IDs", &error) {
+                        tracing::info!("cannot allocate a producer id: {error}");
+                    }
                     ErrorCode::CoordinatorNotAvailable
                 })
             }
