@@ -93,6 +93,32 @@ impl Rig {
         self.runtime.block_on(member.close()).expect("the member leaves");
     }
 
+    /// Writes a record to a partition of `parcels`, and commits an offset for the group `shipping`.
+    fn ship(&self, partition: i32, offset: i64) {
+        self.write(vec![ProducerRecord { partition: Some(partition), ..record("parcels", None, b"parcel") }]);
+        let offsets = [(TopicPartition { topic: "parcels".into(), partition }, offset)].into();
+        self.runtime.block_on(self.client.alter_offsets("shipping", &offsets)).expect("the offset is committed");
+    }
+
+    fn sees_the_group_that_is_stalled_in_one_partition(&mut self) {
+        show(&mut self.browser, "#/", &["Latest events"]);
+        let mut shipped = 0;
+        wait_until("the front page to name the stalled group", WAIT_TIMEOUT, || {
+            shipped += 1;
+            self.ship(1, shipped);
+            text(&mut self.browser, "h1") == "Group shipping is stalled"
+        });
+        assert!(text(&mut self.browser, ".findings").contains("no progress in parcels-0 for"));
+        self.browser.click("shipping");
+        self.browser.wait_for("Stalled: no progress in parcels-0 for");
+        show(&mut self.browser, "#/topics", &["Records/s"]);
+        let cells = "document.querySelector('[data-key=parcels]').cells";
+        self.browser
+            .wait_until(&format!("parseFloat({cells}[3].innerText) > 0 && /^7.days$/.test({cells}[4].innerText)"));
+        self.ship(0, 2);
+        show(&mut self.browser, "#/", &["All is well"]);
+    }
+
     fn resends_dead_letters(&mut self) {
         let header = |name: &str, value: &[u8]| (name.to_owned(), Some(Bytes::copy_from_slice(value)));
         let spring = |value: &[u8]| ProducerRecord {
@@ -180,7 +206,7 @@ fn a_browser_follows_a_stuck_group_resends_dead_letters_and_registers_a_schema()
         address
     });
     cluster.start_nodes();
-    for (topic, partitions) in [("jobs", 1), ("orders", 3), ("dlq", 1), ("users", 3)] {
+    for (topic, partitions) in [("jobs", 1), ("orders", 3), ("dlq", 1), ("users", 3), ("parcels", 2)] {
         cluster.tools().create_topic(topic, partitions, 1);
     }
     let runtime = Runtime::new().expect("a runtime can be made");
@@ -188,10 +214,13 @@ fn a_browser_follows_a_stuck_group_resends_dead_letters_and_registers_a_schema()
     let mut rig = Rig { browser: Browser::start(), client: client.expect("the cluster responds"), runtime };
     rig.browser.open(&format!("http://{console}/"));
     rig.browser.wait_for("All is well");
+    // The stall develops during the other steps.
+    rig.ship(0, 0);
     rig.sees_lag_rise_and_fall();
     rig.resends_dead_letters();
     rig.registers_a_schema();
     rig.writes_a_sample_to_the_partition_that_librdkafka_chose();
+    rig.sees_the_group_that_is_stalled_in_one_partition();
     // A node that responds late is no fault of the page.
     rig.browser.complaints.retain(|complaint| !complaint.contains("502"));
     assert_eq!(rig.browser.complaints, Vec::<String>::new());

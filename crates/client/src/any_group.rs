@@ -1,13 +1,17 @@
 //! A group of any kind with its offsets: classic and consumer groups, share groups, streams groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::{CollectMap, TopicPartition};
+use tokio::task::JoinSet;
 
 use crate::{
     Client, ClientError, CommittedOffset, GroupDescription, GroupListing, GroupMember, Offsets,
     StreamsGroupDescription, StreamsMember,
 };
+
+/// Groups that are described at the same time.
+const MAX_CONCURRENT_GROUPS: usize = 16;
 
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 
@@ -29,6 +33,14 @@ pub struct Group {
     pub unfinished: BTreeMap<TopicPartition, i64>,
     /// The partitions in which records of a share group can wait. `None` where their number is unknown.
     pub waiting: BTreeMap<TopicPartition, Option<crate::WaitingRecords>>,
+}
+
+impl Group {
+    /// The partitions that the group's members have or for which it has offsets.
+    pub fn partitions(&self) -> BTreeSet<&TopicPartition> {
+        let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
+        assigned.chain(self.committed.keys()).chain(self.unfinished.keys()).collect()
+    }
 }
 
 impl Kind {
@@ -93,6 +105,26 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
         }
     };
     Ok(Group { kind, described, committed, unfinished, waiting })
+}
+
+/// Asks the groups' coordinators. A group that is gone or moving is left out. The result is ordered by name.
+pub async fn ask_all(client: &Client, listed: &[GroupListing]) -> Vec<Group> {
+    let mut groups = listed.iter();
+    let mut asked = JoinSet::new();
+    let mut details = BTreeMap::new();
+    loop {
+        while asked.len() < MAX_CONCURRENT_GROUPS
+            && let Some(group) = groups.next()
+        {
+            asked.spawn(ask(client.clone(), group.group_id.clone(), Kind::of(group)));
+        }
+        match asked.join_next().await {
+            None => return details.into_values().collect(),
+            Some(Ok(Ok(group))) => drop(details.insert(group.described.group_id.clone(), group)),
+            Some(Ok(Err(error))) => tracing::debug!("cannot describe a group: {error}"),
+            Some(Err(error)) => tracing::warn!("the task for describing a group failed: {error}"),
+        }
+    }
 }
 
 /// A streams group as if its members were consumers: each reads the partitions of its active tasks.

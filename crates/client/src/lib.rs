@@ -17,8 +17,10 @@ mod consumer;
 mod coordinator;
 mod error;
 mod group;
+pub mod group_lag;
 mod history;
 pub mod internal_topics;
+mod key_sample;
 pub mod link_status;
 mod metadata;
 mod missing_credentials;
@@ -27,6 +29,7 @@ mod partitioner;
 mod producer;
 mod record;
 mod retry;
+pub mod scan;
 mod share;
 mod throttle;
 mod transaction;
@@ -52,6 +55,7 @@ pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
     TransactionOutcome, Verdict,
 };
+pub use key_sample::KeyFit;
 pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
 pub use partitioner::{KeyHash, Partitioner, partition_for_key};

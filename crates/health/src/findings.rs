@@ -25,6 +25,17 @@ pub enum Severity {
     Critical,
 }
 
+impl Severity {
+    pub fn name(self) -> &'static str {
+        match self {
+            Warning => "warning",
+            Unknown => "unknown",
+            Problem => "problem",
+            Critical => "critical",
+        }
+    }
+}
+
 #[derive(Debug)]
 pub struct Finding {
     /// Identifies the check. A report has at most one finding of each kind.

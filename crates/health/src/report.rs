@@ -122,7 +122,7 @@ impl Report {
     }
 
     /// A broker is up if it has responded, or if current metadata says so and the quorum does not miss its node.
-    fn state(&self, broker: &NodeDescription) -> &'static str {
+    pub fn state(&self, broker: &NodeDescription) -> &'static str {
         let is_doubtful = self.is_stale || self.quorum.as_ref().is_some_and(|it| it.is_missing(broker.node_id));
         if broker.is_fenced {
             "fenced"
@@ -134,6 +134,13 @@ impl Report {
     }
 
     pub fn lines(&self, cluster: &ClusterDescription) -> Vec<String> {
+        let mut lines = self.details(cluster);
+        lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
+        lines
+    }
+
+    /// The lines before the verdict.
+    pub fn details(&self, cluster: &ClusterDescription) -> Vec<String> {
         let controller = match cluster.controller_id {
             None => "none".to_owned(),
             Some(_) if self.is_stale => "unknown".to_owned(),
@@ -181,7 +188,6 @@ impl Report {
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
         }
-        lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
         lines
     }
 }

@@ -13,6 +13,7 @@ mod control;
 mod crc;
 mod error;
 mod header;
+mod lag;
 mod legacy;
 mod limits;
 mod pinned;
@@ -33,6 +34,7 @@ pub use header::{
     BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP,
     patch_base_offset_and_epoch, patch_log_append_time,
 };
+pub use lag::{ConsumerLag, LagScan, ScannedLag};
 pub use legacy::{DownConverter, LegacyFormat, StoredMessage};
 pub use limits::{TargetCompression, TimestampType, ValidationLimits};
 pub use pinned::{PinnedBytes, PinnedPages};

@@ -185,6 +185,20 @@ impl Client {
     /// # Errors
     /// The broker rejected the request, or no server responded.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
+        self.alter_configs_through(resource.node_id(), resource, changes).await
+    }
+
+    /// Like [`alter_configs`](Self::alter_configs), through this broker or else any. Unlike Kafka, Raftsman lets any
+    /// broker change the settings of another, which may be down.
+    ///
+    /// # Errors
+    /// The broker rejected the request, or no server responded.
+    pub async fn alter_configs_through(
+        &self,
+        broker: Option<i32>,
+        resource: &ConfigResource,
+        changes: &[ConfigChange],
+    ) -> Result<(), ClientError> {
         let configs = changes.iter().map(|change| {
             let (name, config_operation, value) = match change {
                 ConfigChange::Set(name, value) => (name, 0, Some(Str::copy_from(value))),
@@ -198,7 +212,7 @@ impl Client {
             configs: configs.collect(),
         };
         let request = IncrementalAlterConfigsRequest { resources: vec![changed], validate_only: false };
-        let connection = match resource.node_id() {
+        let connection = match broker {
             Some(node_id) => self.broker(node_id).await?,
             None => self.any_connection().await?,
         };

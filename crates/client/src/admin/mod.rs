@@ -13,6 +13,7 @@ mod features;
 mod group_offsets;
 mod groups;
 mod integrity;
+mod lag;
 mod links;
 mod logs;
 mod maintenance;

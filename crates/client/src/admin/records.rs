@@ -45,6 +45,15 @@ impl Client {
     /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another error, a
     /// batch that cannot be read, or no server responded.
     pub async fn read_records(&self, at: &TopicPartition, read: ReadRequest) -> Result<ReadRecords, ClientError> {
+        records(at, read, self.fetch_partition(at, read).await?)
+    }
+
+    /// Like [`read_records`](Self::read_records), without decoding the batches.
+    pub(super) async fn fetch_partition(
+        &self,
+        at: &TopicPartition,
+        read: ReadRequest,
+    ) -> Result<PartitionData, ClientError> {
         self.retried("reading records", async || {
             let seen = self.metadata();
             let done = self.read_once(at, read).await;
@@ -57,7 +66,7 @@ impl Client {
         .await
     }
 
-    async fn read_once(&self, at: &TopicPartition, read: ReadRequest) -> Result<ReadRecords, ClientError> {
+    async fn read_once(&self, at: &TopicPartition, read: ReadRequest) -> Result<PartitionData, ClientError> {
         let mut metadata = self.metadata();
         if metadata.leader(&at.topic, at.partition).is_none() {
             metadata = self.refresh(metadata.version, &[&at.topic]).await?;
@@ -76,7 +85,9 @@ impl Client {
         let response = connection.request_slow(&request, FETCH_VERSION, max_wait).await?;
         check(response.error_code, None, || format!("reading {at}"))?;
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        records(at, read, data.ok_or_else(|| self.silent("Fetch"))?)
+        let data = data.ok_or_else(|| self.silent("Fetch"))?;
+        check(data.error_code, None, || format!("reading {at} from offset {}", read.from))?;
+        Ok(data)
     }
 }
 
@@ -105,7 +116,6 @@ fn request(at: &TopicPartition, read: ReadRequest, current_leader_epoch: i32) ->
 }
 
 fn records(at: &TopicPartition, read: ReadRequest, data: PartitionData) -> Result<ReadRecords, ClientError> {
-    check(data.error_code, None, || format!("reading {at} from offset {}", read.from))?;
     let end = if read.read_committed { data.last_stable_offset } else { data.high_watermark };
     let Some(bytes) = data.records.filter(|bytes| !bytes.is_empty()) else {
         return Ok(ReadRecords { records: Vec::new(), next: read.from, end });

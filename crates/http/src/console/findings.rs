@@ -2,12 +2,15 @@
 
 use axum::extract::State;
 use raftsman_client::Client;
+use raftsman_client::group_lag::Stall;
 use raftsman_health::{Check, Finding, Report, Severity, View, with_timeout};
 use raftsman_metadata::Resource;
+use raftsman_types::{listed, span};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use super::Shared;
+use super::feed::now_ms;
 use super::query::Query;
 use super::records::Turns;
 use super::response::{HandlerResult, Json};
@@ -15,6 +18,8 @@ use super::user::ConsoleUser;
 
 /// A check holds a copy of the metadata, and connects to every broker.
 static CHECKS: Semaphore = Semaphore::const_new(4);
+
+const MAX_NAMED_GROUPS: usize = 10;
 
 /// With `quick`, responds immediately with only the findings that the metadata shows.
 pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
@@ -41,7 +46,8 @@ pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, que
     }));
     let image = console.metadata.load();
     let is_hidden = |name: &str| image.topic_by_name(name).is_some() && !user.may_describe(Resource::Topic(name));
-    let findings = Value::from_iter(findings.iter().map(|finding| describe(finding, &is_hidden)));
+    let mut findings = Vec::from_iter(findings.iter().map(|finding| describe(finding, &is_hidden)));
+    findings.extend(describe_stalls(&console.history.stalled_groups(&user), now_ms()));
     Ok(Json(json!({ "findings": findings, "spareNodes": report.spare_nodes() })))
 }
 
@@ -50,11 +56,31 @@ fn describe(finding: &Finding, is_hidden: &dyn Fn(&str) -> bool) -> Value {
     details.dedup();
     json!({
         "kind": finding.kind,
-        "severity": format!("{:?}", finding.severity).to_lowercase(),
+        "severity": finding.severity.name(),
         "title": finding.title,
         "details": details,
         "isFromMetadata": finding.is_from_metadata,
     })
+}
+
+/// A finding of the console alone, because it needs the history. `groups` has the names of the first details.
+fn describe_stalls(groups: &[(String, Vec<Stall>)], now_ms: i64) -> Option<Value> {
+    let title = match groups {
+        [] => return None,
+        [(name, _)] => format!("Group {name} is stalled"),
+        _ => format!("{} groups are stalled", groups.len()),
+    };
+    let named = &groups[..groups.len().min(MAX_NAMED_GROUPS)];
+    let detail = |(name, stalls): &(String, Vec<Stall>)| {
+        let waited = span(now_ms - stalls.iter().map(|stall| stall.since_ms).min().unwrap_or(now_ms));
+        format!("{name}: no progress in {} for at least {waited}", listed(stalls.iter().map(|stall| &stall.at), 3))
+    };
+    let mut details = Vec::from_iter(named.iter().map(detail));
+    details.extend((groups.len() > named.len()).then(|| format!("and {} more", groups.len() - named.len())));
+    let finding = Finding { kind: "stalled", severity: Severity::Problem, title, details, is_from_metadata: false };
+    let mut view = describe(&finding, &|_| false);
+    view["groups"] = named.iter().map(|(name, _)| name.as_str()).collect();
+    Some(view)
 }
 
 /// Brokers name any topic to a user who may describe the cluster, but the console does not.

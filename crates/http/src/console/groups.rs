@@ -1,109 +1,37 @@
 //! Groups of all types, with their consumer lag.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 use axum::extract::State;
-use raftsman_client::any_group::{Group, Kind, ask};
-use raftsman_client::{GroupListing, OffsetAt, Offsets, WaitingRecords};
+use raftsman_client::any_group::{Group, Kind, ask, ask_all};
+use raftsman_client::group_lag::{GroupLags, LagBounds, Stall};
+use raftsman_client::{GroupListing, WaitingRecords};
 use raftsman_metadata::{MetadataImage, Resource};
-use raftsman_replica::ConsumerLag;
-use raftsman_types::{CollectMap, TopicIdPartition, TopicPartition};
+use raftsman_types::{CollectMap, TopicPartition};
 use serde_json::{Value, json};
-use tokio::time::{Instant, timeout_at};
 
+use super::Shared;
 use super::history::Trend;
-use super::lag::{self, Lag, read_by};
+use super::lag::{self, with_lag};
 use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
-use super::{Shared, stall};
 
 /// Groups in one response. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
-/// For all groups of a response together.
-const STALL_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the partitions' replicas know about some groups. Whatever is missing is unknown.
-#[derive(Default)]
-struct Progress {
-    /// By partition and committed offset.
-    unread: BTreeMap<(TopicPartition, i64), ConsumerLag>,
-    ends: Offsets,
-    retained: Offsets,
+/// The stalled partitions of the last sample, unless the group has moved on since.
+fn stalls(console: &Shared, user: &ConsoleUser, group: &Group, lags: &GroupLags) -> Vec<Stall> {
+    let mut stalls = console.history.stalls(&group.described.group_id, user);
+    stalls.retain(|stall| {
+        group.committed.get(&stall.at).map(|it| it.offset) == stall.committed && lags.has_due_records(group, &stall.at)
+    });
+    stalls
 }
 
-impl Progress {
-    /// Looks up the ends of `partitions`, which must include those without a committed offset.
-    async fn read(console: &Shared, user: &ConsoleUser, groups: &[Group], partitions: Vec<TopicPartition>) -> Progress {
-        let image = console.metadata.load();
-        let mut committed = Vec::new();
-        let mut positions = Vec::new();
-        for (at, position) in groups.iter().flat_map(|group| &group.committed) {
-            let Some(topic_id) = image.topic_ids.get(&at.topic).copied() else { continue };
-            committed.push((at.clone(), position.offset));
-            positions.push((TopicIdPartition { topic_id, partition: at.partition }, position.offset));
-        }
-        let (unread, ends) = tokio::join!(
-            console.replicas.consumer_lag(positions),
-            lag::offsets(&user.client, &image, partitions, OffsetAt::Latest),
-        );
-        let retained = lag::retained(&user.client, &image, groups, &ends).await;
-        let unread = committed.into_iter().zip(unread).filter_map(|(key, unread)| Some((key, unread?))).collect_map();
-        Progress { unread, ends, retained }
-    }
-
-    fn unread(&self, group: &Group, at: &TopicPartition) -> Option<&ConsumerLag> {
-        self.unread.get(&(at.clone(), group.committed.get(at)?.offset))
-    }
-
-    fn lag(&self, group: &Group, at: &TopicPartition) -> Lag {
-        Lag::of(group, at, self.unread(group, at).map(|unread| unread.records), &self.retained)
-    }
-
-    fn total(&self, group: &Group) -> Lag {
-        Lag::total(read_by(group).into_iter().map(|at| self.lag(group, at)))
-    }
-
-    /// How long the first unread record has waited.
-    fn age_ms(&self, group: &Group, at: &TopicPartition) -> Option<u64> {
-        self.unread(group, at)?.age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX))
-    }
-
-    fn oldest_ms(&self, group: &Group) -> Option<u64> {
-        group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(|at| self.age_ms(group, at)).max()
-    }
-
-    async fn trend(&self, console: &Shared, user: &ConsoleUser, group: &Group, deadline: Instant) -> Option<Trend> {
-        let sampled = console.history.trend(&group.described.group_id, user)?;
-        if !matches!(sampled, Trend::Stalled { .. }) {
-            return Some(sampled);
-        }
-        let image = console.metadata.load();
-        let mut is_known = true;
-        for at in read_by(group) {
-            let count = self.lag(group, at).max?;
-            if count == 0 || self.is_waiting(&image, group, at, count) {
-                continue;
-            }
-            let Some(committed) = group.committed.get(at) else { return Some(sampled) };
-            match timeout_at(deadline, stall::has_records(console, user, at, committed.offset, count)).await.ok()? {
-                Some(true) => return Some(sampled),
-                Some(false) => {}
-                None => is_known = false,
-            }
-        }
-        is_known.then_some(Trend::Steady)
-    }
-
-    /// Whether none of the `count` unread records is due.
-    fn is_waiting(&self, image: &MetadataImage, group: &Group, at: &TopicPartition, count: i64) -> bool {
-        if let Some(waiting) = group.waiting.get(at).copied().flatten() {
-            return waiting.next_due_ms.is_some() && waiting.backoff + waiting.delayed + waiting.blocked >= count;
-        }
-        let delay_ms = image.topic_by_name(&at.topic).and_then(|topic| image.delivery_delay_ms(topic));
-        delay_ms.zip(self.age_ms(group, at)).is_some_and(|(delay_ms, age_ms)| age_ms <= delay_ms.unsigned_abs())
-    }
+fn trend(console: &Shared, user: &ConsoleUser, group: &Group, stalls: &[Stall]) -> Option<Trend> {
+    let sampled = console.history.trend(&group.described.group_id, user);
+    stalls.iter().map(|stall| stall.since_ms).min().map(|since| Trend::Stalled { since }).or(sampled)
 }
 
 /// The groups whose names contain `find`, by name.
@@ -115,23 +43,18 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     listed.retain(|group| user.may_describe(Resource::Group(&group.group_id)));
     let found = listed.len();
     listed.truncate(GROUPS);
-    let mut groups = lag::describe_groups(&user.client, &listed).await;
+    let mut groups = ask_all(&user.client, &listed).await;
     groups.iter_mut().for_each(|group| hide_topics(group, &user));
     let is_incomplete = lacks_coordinator(&console.metadata.load()) || (topic.is_some() && groups.len() < found);
-    groups.retain(|group| topic.is_none_or(|topic| read_by(group).iter().any(|at| *at.topic == *topic)));
-    let progress = Progress::read(&console, &user, &groups, lag::uncommitted(&groups)).await;
+    groups.retain(|group| topic.is_none_or(|topic| group.partitions().iter().any(|at| *at.topic == *topic)));
+    let lags = lag::measure(&console, &user.client, &groups, lag::uncommitted(&groups)).await;
     let details = groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
     listed.retain(|group| topic.is_none() || details.contains_key(&group.group_id));
-    let deadline = Instant::now() + STALL_CHECK_TIMEOUT;
     let mut rows = Vec::new();
     for listed in &listed {
         let group = details.get(&listed.group_id).copied();
-        let trend = match group {
-            Some(group) => progress.trend(&console, &user, group, deadline).await,
-            None => None,
-        };
-        let mut row = summary(listed, group, &progress);
-        row["trend"] = json!(trend);
+        let mut row = summary(listed, group, &lags);
+        row["trend"] = json!(group.and_then(|it| trend(&console, &user, it, &stalls(&console, &user, it, &lags))));
         rows.push(row);
     }
     Ok(Json(json!({ "groups": rows, "found": found, "isIncomplete": is_incomplete })))
@@ -150,15 +73,19 @@ fn hide_topics(group: &mut Group, user: &ConsoleUser) {
     }
 }
 
-fn summary(listed: &GroupListing, group: Option<&Group>, progress: &Progress) -> Value {
-    group.map_or(Lag::UNKNOWN, |group| progress.total(group)).add_to(json!({
+fn summary(listed: &GroupListing, group: Option<&Group>, lags: &GroupLags) -> Value {
+    let mut view = json!({
         "name": listed.group_id,
         "kind": Kind::of(listed).name(),
         "state": group.map_or(&listed.state, |group| &group.described.state),
         "members": group.map(|group| group.described.members.len()),
-        "topics": group.map(|group| BTreeSet::from_iter(read_by(group).into_iter().map(|at| &*at.topic))),
-        "age": group.and_then(|group| progress.oldest_ms(group)),
-    }))
+        "topics": group.map(|group| BTreeSet::from_iter(group.partitions().into_iter().map(|at| &*at.topic))),
+        "age": group.and_then(|group| lags.oldest_ms(group)),
+    });
+    if group.is_some_and(|group| group.committed.keys().any(|at| lags.range_problem(group, at).is_some())) {
+        view["isOutOfRange"] = true.into();
+    }
+    with_lag(group.map_or(LagBounds::UNKNOWN, |group| lags.total(group)), view)
 }
 
 /// One group with its members and partitions.
@@ -171,31 +98,38 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
         let message = format!("there is no group {name:?}; it may have been deleted, or its offsets expired");
         return Err(Failure::not_found(message));
     }
-    let partitions = read_by(&group).into_iter().cloned().collect();
-    let progress = Progress::read(&console, &user, std::slice::from_ref(&group), partitions).await;
-    let mut view = describe(&group, &progress);
-    let trend = progress.trend(&console, &user, &group, Instant::now() + STALL_CHECK_TIMEOUT).await;
-    view["trend"] = json!(trend);
+    let partitions = group.partitions().into_iter().cloned().collect();
+    let lags = lag::measure(&console, &user.client, std::slice::from_ref(&group), partitions).await;
+    let stalls = stalls(&console, &user, &group, &lags);
+    let mut view = describe(&group, &lags, &stalls);
+    view["trend"] = json!(trend(&console, &user, &group, &stalls));
     Ok(Json(view))
 }
 
-fn describe(group: &Group, progress: &Progress) -> Value {
+fn describe(group: &Group, lags: &GroupLags, stalls: &[Stall]) -> Value {
     let described = &group.described;
     let readers = |at: &TopicPartition| {
         let members = described.members.iter().enumerate();
         members.filter(|(_, member)| member.assignment.contains(at)).map(|(index, _)| index).collect::<Vec<_>>()
     };
-    let partitions = read_by(group).into_iter().map(|at| {
-        progress.lag(group, at).add_to(json!({
+    let partitions = group.partitions().into_iter().map(|at| {
+        let mut view = json!({
             "topic": &*at.topic,
             "partition": at.partition,
             "committed": group.committed.get(at).map(|offset| offset.offset),
-            "end": progress.ends.get(at),
-            "age": progress.age_ms(group, at),
+            "end": lags.ends.get(at),
+            "age": lags.age_ms(group, at),
             "members": readers(at),
             "mayWait": group.waiting.contains_key(at),
             "waiting": group.waiting.get(at).copied().flatten().map(describe_waiting),
-        }))
+        });
+        if let Some(problem) = lags.range_problem(group, at) {
+            view["rangeProblem"] = problem.into();
+        }
+        if let Some(stall) = stalls.iter().find(|stall| stall.at == *at) {
+            view["stalledSince"] = stall.since_ms.into();
+        }
+        with_lag(lags.lag(group, at), view)
     });
     let members = described.members.iter().map(|member| {
         json!({
@@ -206,16 +140,17 @@ fn describe(group: &Group, progress: &Progress) -> Value {
             "partitions": member.assignment.len(),
         })
     });
-    progress.total(group).add_to(json!({
+    let view = json!({
         "name": described.group_id,
         "kind": group.kind.name(),
         "state": described.state,
         "assignor": described.assignor,
         "coordinator": described.coordinator,
-        "age": progress.oldest_ms(group),
+        "age": lags.oldest_ms(group),
         "members": members.collect::<Vec<_>>(),
         "partitions": partitions.collect::<Vec<_>>(),
-    }))
+    });
+    with_lag(lags.total(group), view)
 }
 
 fn describe_waiting(waiting: WaitingRecords) -> Value {
@@ -231,6 +166,10 @@ fn describe_waiting(waiting: WaitingRecords) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+    use std::time::Duration;
+
+    use raftsman_client::group_lag::ConsumerLag;
     use raftsman_client::{CommittedOffset, GroupDescription, GroupMember};
 
     use super::*;
@@ -256,7 +195,7 @@ mod tests {
         let committed = [(at(0), CommittedOffset { offset: 4, leader_epoch: None })].into();
         let unfinished = [(at(0), 2)].into();
         let group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting: BTreeMap::new() };
-        let unread = ConsumerLag { records: 6, age: Some(Duration::from_secs(2)) };
+        let unread = ConsumerLag { records: Some(6), age: Some(Duration::from_secs(2)), deleted: 0 };
         for (kind, unread, retained, expected) in [
             (Kind::Consumer, Some(unread), Some(0), json!([6, 6, 6, 2_000])),
             (Kind::Consumer, Some(unread), Some(3), json!([null, 6, 9, 2_000])),
@@ -264,12 +203,13 @@ mod tests {
             (Kind::Consumer, None, Some(0), json!([null, 0, null, null])),
             (Kind::Share, Some(unread), Some(0), json!([2, 2, 2, 2_000])),
         ] {
-            let progress = Progress {
+            let lags = GroupLags {
                 unread: BTreeMap::from_iter(unread.map(|unread| ((at(0), 4), unread))),
-                retained: BTreeMap::from_iter(retained.map(|records| (at(1), records))),
-                ..Progress::default()
+                starts: [(at(1), 0)].into(),
+                ends: BTreeMap::from_iter(retained.map(|records| (at(1), records))),
+                ..GroupLags::default()
             };
-            let view = describe(&Group { kind, ..group.clone() }, &progress);
+            let view = describe(&Group { kind, ..group.clone() }, &lags, &[]);
             assert_eq!(json!([view["lag"], view["minLag"], view["maxLag"], view["age"]]), expected);
             assert_eq!(json!([view["partitions"][1]["members"], view["members"][0]["host"]]), json!([[0], "10.0.0.1"]));
         }

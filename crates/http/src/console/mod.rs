@@ -22,7 +22,6 @@ mod lag;
 pub(crate) mod links;
 pub(crate) mod login;
 pub(crate) mod page;
-mod partitioning;
 pub(crate) mod produce;
 pub(crate) mod query;
 pub(crate) mod records;
@@ -30,7 +29,6 @@ pub(crate) mod response;
 #[cfg(test)]
 pub(crate) mod sample;
 pub(crate) mod schemas;
-mod stall;
 pub(crate) mod topics;
 mod user;
 
@@ -44,7 +42,7 @@ use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_client::{ClientOptions, Security};
-use raftsman_metadata::{Authorizer, Operation, Resource};
+use raftsman_metadata::{Authorizer, Operation, Resource, StaticSettings};
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
 use raftsman_types::{BrokerId, Caller};
@@ -82,6 +80,8 @@ pub(crate) struct Parts {
     node_id: BrokerId,
     pub(crate) metadata: MetadataCache,
     authorizer: Authorizer,
+    /// This broker's `server.properties`, from which topics inherit settings.
+    static_settings: StaticSettings,
     /// `None` if users need no login.
     pub(crate) logins: Option<Logins>,
     replicas: ReplicaManager,
@@ -111,6 +111,7 @@ impl Parts {
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),
+            static_settings: broker.config.raw.clone(),
             replicas: broker.replicas.clone(),
             broker_status: broker.broker_status.clone(),
             schemas: Box::new(broker.schemas.clone()),

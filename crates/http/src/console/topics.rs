@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
-use raftsman_metadata::{ConfigResource, MetadataImage, RemoteLog, RemoteLogUse, TopicImage};
+use raftsman_metadata::{ConfigResource, MetadataImage, Operation, RemoteLog, RemoteLogUse, Resource, TopicImage};
 use raftsman_settings::{ConfigKey, TopicConfig};
 use raftsman_types::{BrokerId, StableSort, TopicIdPartition, TopicPartition, is_internal_topic};
 use serde_json::{Value, json};
@@ -20,14 +20,29 @@ const TOPICS: usize = 2_000;
 const PARTITIONS: usize = 2_000;
 
 /// The topics whose names contain `find`, by name.
-pub(crate) async fn topics(user: ConsoleUser, query: Query) -> HandlerResult {
+pub(crate) async fn topics(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let disks = user.disks().await;
     let image = user.image();
     let names = image.topic_ids.iter().filter(|(name, _)| name.to_lowercase().contains(&find));
     let found: Vec<&TopicImage> = names.filter_map(|(_, id)| image.topic(*id).map(|topic| &**topic)).collect();
-    let shown: Vec<Value> = found.iter().take(TOPICS).map(|topic| summary(&image, topic, &disks)).collect();
+    let row = |topic: &&TopicImage| {
+        let mut row = summary(&image, topic, &disks);
+        row["rate"] = console.history.rate(&topic.name).into();
+        row["retention"] = retention(&console, &user, &image, &topic.name).into();
+        row
+    };
+    let shown: Vec<Value> = found.iter().take(TOPICS).map(row).collect();
     Ok(Json(json!({ "topics": shown, "found": found.len() })))
+}
+
+/// `None` if the user may not see the topic's settings. A limit that does not apply is null.
+fn retention(console: &Shared, user: &ConsoleUser, image: &MetadataImage, topic: &str) -> Option<Value> {
+    let may_see = console.authorizer.permits(image, &user.caller, Operation::DescribeConfigs, Resource::Topic(topic));
+    let config = may_see.then(|| image.topic_config(topic, Some(console.node_id), &console.static_settings))?.ok()?;
+    let limit = |value: i64| Some(value).filter(|value| config.cleanup_policy.delete && (0..i64::MAX).contains(value));
+    let (ms, bytes) = (limit(config.retention_ms), limit(config.retention_bytes));
+    Some(json!({ "ms": ms, "bytes": bytes, "isCompacted": config.cleanup_policy.compact }))
 }
 
 /// Whether the cluster keeps its own state in the topic. Kafka's protocol does not mark the registry's topic.

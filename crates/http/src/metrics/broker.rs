@@ -159,8 +159,14 @@ fn group_metrics(page: &mut Page, groups: &Groups, metrics: &CoordinatorMetrics)
         page.sample_of(&GROUP_OFFSET, labels, lag.committed);
     }
     let unread = || labelled.iter().filter_map(|(labels, lag)| Some((labels, lag.unread?)));
-    for (labels, unread) in unread() {
-        page.sample_of(&GROUP_LAG, labels, unread.records);
+    for (labels, records) in unread().filter_map(|(labels, unread)| Some((labels, unread.records?))) {
+        page.sample_of(&GROUP_LAG, labels, records);
+    }
+    for (labels, unread) in unread().filter(|(_, unread)| unread.deleted > 0) {
+        page.sample_of(&GROUP_DELETED_RECORDS, labels, unread.deleted);
+    }
+    for (labels, _) in unread().filter(|(_, unread)| unread.deleted > 0 || unread.records.is_none()) {
+        page.sample_of(&GROUP_OUT_OF_RANGE, labels, 1);
     }
     for (labels, age) in unread().filter_map(|(labels, unread)| Some((labels, unread.age?))) {
         page.sample_of(&GROUP_LAG_SECONDS, labels, age.as_secs_f64());

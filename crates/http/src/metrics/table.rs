@@ -332,7 +332,12 @@ metrics! {
         GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"]
             "Committed offset of the group. Reported only by the group coordinator.";
         GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"]
-            "Consumer lag in records: the partition's high watermark minus the group's committed offset.";
+            "Consumer lag in records, without deleted records and transaction markers. Absent if the committed \
+             offset is beyond the end of the log.";
+        GROUP_DELETED_RECORDS = Gauge "raftsman_consumergroup_deleted_records" ["consumergroup", "topic", "partition"]
+            "Upper bound of the records that were deleted before the group read them. Absent if there are none.";
+        GROUP_OUT_OF_RANGE = Gauge "raftsman_consumergroup_offset_out_of_range" ["consumergroup", "topic", "partition"]
+            "1 if the committed offset is before the start or beyond the end of the log, and otherwise absent.";
         GROUP_LAG_SECONDS = Gauge "kafka_consumergroup_lag_seconds" ["consumergroup", "topic", "partition"]
             "Consumer lag in seconds: the age of the group's first unconsumed record, by its timestamp. 0 if the \
              group has caught up.";

@@ -2,6 +2,6 @@
 
 pub(crate) mod absent;
 pub(crate) mod awaited;
+pub(crate) mod lag_scans;
 pub(crate) mod leaderless;
-pub(crate) mod record_times;
 pub(crate) mod shared;

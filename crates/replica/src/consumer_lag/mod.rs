@@ -1,24 +1,26 @@
 //! Consumer lag: the number of unconsumed records, and the age of the oldest one.
 //!
-//! The number of records comes from the replica's offsets. The age needs the record's timestamp, which comes from the
-//! tail cache, from `RecordTimes`, or from the page cache. If none of these has the timestamp, it is read from disk
-//! after the response and cached for the next request. If the consumer has advanced a little by the next request, the
-//! cached timestamp serves as an estimate.
+//! The replica's offsets give an upper bound. A scan of the first unread batches corrects it and finds the timestamp. The
+//! scan's result comes from the tail cache, from `LagScans`, or from the page cache. Otherwise the batches are read from
+//! disk after the response, and the result is cached for the next request. If the consumer has advanced a little by the
+//! next request, the cached timestamp serves as an estimate.
 
 mod remote;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use raftsman_net::panics::contain;
-use raftsman_types::{BrokerId, Offset};
+use raftsman_records::ConsumerLag;
+use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 
 pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
 use crate::ReplicaManager;
-use crate::bookkeeping::record_times::Position;
+use crate::bookkeeping::lag_scans::Position;
 use crate::partition::Partition;
 use crate::publish::address_of;
 
@@ -29,15 +31,8 @@ const FILE_LOOKUPS: Duration = Duration::from_millis(200);
 /// response lacked, for the next request.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
-/// What a consumer has not read yet in a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ConsumerLag {
-    /// The number of offsets between the consumer's position and the high watermark.
-    pub records: i64,
-    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp. Also `None`
-    /// if the timestamp has to be read from disk first, in which case a later request returns the age.
-    pub age: Option<Duration>,
-}
+/// A partition and the offsets to scan in it.
+type Unread = (TopicIdPartition, Range<Offset>);
 
 impl ReplicaManager {
     /// Returns the consumer lag at each position, in the same order. An entry is `None` for a partition
@@ -98,9 +93,9 @@ impl ReplicaManager {
             // Ignore a failed send, which means that the caller has stopped waiting.
             let _ = sender.send(lag);
             let deadline = Instant::now() + LATE_LOOKUPS;
-            for position in missing {
+            for unread in missing {
                 match inner.upgrade() {
-                    Some(inner) if Instant::now() < deadline => ReplicaManager { inner }.find_time(position),
+                    Some(inner) if Instant::now() < deadline => ReplicaManager { inner }.scan_from_disk(unread),
                     _ => return,
                 }
             }
@@ -110,41 +105,37 @@ impl ReplicaManager {
         receiver.await.unwrap_or(nothing)
     }
 
-    /// Computes the lag at each position. Also returns the positions whose record timestamps have to be read from disk.
+    /// Computes the lag at each position. Also returns the offsets that have to be scanned on disk.
     fn measure_positions(
         &self,
         positions: &[Option<(Arc<Partition>, Offset)>],
-    ) -> (Vec<Option<ConsumerLag>>, Vec<Position>) {
+    ) -> (Vec<Option<ConsumerLag>>, Vec<Unread>) {
         let core = &self.inner.core;
         let now = core.now();
         let wall = core.wall_time();
-        let times = &self.inner.record_times;
-        times.forget_old(now);
+        let scans = &self.inner.lag_scans;
+        scans.forget_old(now);
         let deadline = Instant::now() + FILE_LOOKUPS;
         let mut missing = Vec::new();
         let mut estimated = Vec::new();
         let mut look = |partition: &Partition, offset: Offset| {
             let ahead = partition.ahead_of(offset)?;
-            if ahead.records == 0 {
-                return Some(ConsumerLag { records: 0, age: Some(Duration::ZERO) });
+            let (lag, local) = (ahead.lag, ahead.local);
+            if local.is_empty() {
+                return Some(lag);
             }
-            let first = (partition.at, ahead.first);
-            let known = ahead.time_ms.or_else(|| times.get(first, now));
-            let time_ms = known.or_else(|| {
-                let found = if Instant::now() < deadline { partition.time_of(ahead.first).ok() } else { None };
-                if let Some(time_ms) = found {
-                    times.put(first, time_ms.unwrap_or(-1), now);
-                    return time_ms;
+            let first = (partition.at, local.start);
+            let scanned = ahead.recent.or_else(|| scans.get(first, local.end, now)).or_else(|| {
+                if let Some(Ok(scanned)) = (Instant::now() < deadline).then(|| partition.scan_lag(&local)) {
+                    scans.put(first, local.end, scanned, now);
+                    return Some(scanned);
                 }
-                let estimate = times.estimate(first, ahead.records);
-                match estimate {
-                    Some(_) => estimated.push(first),
-                    None => missing.push(first),
-                }
+                let estimate = scans.estimate(first, local.end);
+                let pending = if estimate.is_some() { &mut estimated } else { &mut missing };
+                pending.push((partition.at, local.clone()));
                 estimate
             });
-            let age = time_ms.filter(|time_ms| *time_ms >= 0).map(|time_ms| wall.0.saturating_sub(time_ms).max(0));
-            Some(ConsumerLag { records: ahead.records, age: age.map(|ms| Duration::from_millis(ms.unsigned_abs())) })
+            Some(lag.corrected(scanned.unwrap_or_default(), wall))
         };
         let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
         let lag = lag.collect();
@@ -154,11 +145,10 @@ impl ReplicaManager {
         (lag, missing)
     }
 
-    /// Reads a record's timestamp from disk, and caches it in `record_times` for the next request.
-    fn find_time(&self, (at, offset): Position) {
+    /// Caches the scan for the next request.
+    fn scan_from_disk(&self, (at, unread): Unread) {
         let Some(partition) = self.partition(at) else { return };
-        let time_ms = partition.time_of(offset).unwrap_or_else(|cold| partition.time_from_disk(offset, cold));
-        let now = self.inner.core.now();
-        self.inner.record_times.put((at, offset), time_ms.unwrap_or(-1), now);
+        let scanned = partition.scan_lag_from_disk(&unread);
+        self.inner.lag_scans.put((at, unread.start), unread.end, scanned, self.inner.core.now());
     }
 }

@@ -74,12 +74,15 @@ pub(crate) fn positions_from_pb(request: &pb::UnreadRequest) -> Result<Vec<Posit
 pub(crate) fn reply_to_pb(unread: &[Option<ConsumerLag>]) -> pb::UnreadReply {
     let millis = |age: Duration| u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
     let unread = unread.iter().map(|unread| pb::Unread {
-        records: unread.map(|unread| unread.records),
+        records: unread.and_then(|unread| unread.records),
+        deleted: unread.map(|unread| unread.deleted),
         age_ms: unread.and_then(|unread| unread.age).map(millis),
     });
     pb::UnreadReply { unread: unread.collect() }
 }
 
 fn lag_from_pb(unread: &pb::Unread) -> Option<ConsumerLag> {
-    Some(ConsumerLag { records: unread.records?, age: unread.age_ms.map(Duration::from_millis) })
+    let (records, age) = (unread.records, unread.age_ms.map(Duration::from_millis));
+    // Release 0.3.0 sends no `deleted`.
+    Some(ConsumerLag { records, age, deleted: unread.deleted.or(records.map(|_| 0))? })
 }

@@ -27,8 +27,8 @@ use tokio::time::Instant;
 
 use crate::bookkeeping::absent::{AbsentReplicas, CorruptReplica};
 use crate::bookkeeping::awaited::AwaitedReplicas;
+use crate::bookkeeping::lag_scans::LagScans;
 use crate::bookkeeping::leaderless::LeaderlessLogs;
-use crate::bookkeeping::record_times::RecordTimes;
 use crate::bookkeeping::shared::SharedPartitions;
 use crate::disk::log_memory::LogMemory;
 use crate::moves::Moves;
@@ -76,7 +76,7 @@ pub(crate) struct Replicas {
     /// The replication streams to leaders, keyed by leader and fetcher index.
     pub streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
     pub memory: LogMemory,
-    pub record_times: RecordTimes,
+    pub lag_scans: LagScans,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
     /// A checkpoint holds this mutex while it lists the replicas and writes the files. An undelete also holds the
@@ -149,9 +149,9 @@ pub(crate) struct PublishState {
 
 impl ReplicaManager {
     /// Returns the replicas that are corrupt below the flushed offset. The broker's registration must not claim that
-    /// these replicas are complete.
+    /// these replicas are complete. Unreadable ones become [`missing`](Self::missing) if they have other replicas.
     pub fn corrupt(&self) -> Vec<TopicIdPartition> {
-        self.inner.corrupt.lock().keys().copied().collect()
+        self.inner.corrupt.lock().iter().filter(|(_, it)| it.reopening().is_none()).map(|(at, _)| *at).collect()
     }
 
     /// Returns how many replicas have not been in sync since this broker started; `None` until it knows its replicas.
@@ -175,6 +175,16 @@ impl ReplicaManager {
     /// The ids of the log directories that are online.
     pub fn directory_ids(&self) -> Vec<DirectoryId> {
         self.inner.directories.iter().filter(|d| !d.is_offline()).map(|d| d.id).collect()
+    }
+
+    /// Like [`directory_ids`](Self::directory_ids), but includes the offline directories whose ids are known.
+    pub fn known_directory_ids(&self) -> Vec<DirectoryId> {
+        self.inner.directories.iter().map(|d| d.id).collect()
+    }
+
+    /// The number of log directories whose ids are unknown, because they could not be opened.
+    pub fn unusable_directories(&self) -> usize {
+        self.inner.unusable.len()
     }
 
     /// Whether all log directories are cordoned: this broker gets no new replicas.

@@ -1,4 +1,7 @@
+use std::ops::Range;
+
 use raftsman_log::{ColdRead, ReadError};
+use raftsman_records::{ConsumerLag, ScannedLag};
 use raftsman_types::Offset;
 
 use super::{Availability, Partition, Role};
@@ -7,11 +10,12 @@ use crate::metrics::ReplicaMeasures;
 
 /// The committed records that a consumer at some offset has not read yet.
 pub(crate) struct RecordsAhead {
-    pub records: Offset,
-    /// The offset of the first unread record that is still in the local log.
-    pub first: Offset,
-    /// The timestamp of the record at `first`, if [`raftsman_log::Log::recent_time_of`] knows it.
-    pub time_ms: Option<i64>,
+    /// The lag by offsets alone.
+    pub lag: ConsumerLag,
+    /// The unread offsets that are still in the local log.
+    pub local: Range<Offset>,
+    /// The result of [`raftsman_log::Log::scan_recent_lag`].
+    pub recent: Option<ScannedLag>,
 }
 
 impl Partition {
@@ -39,44 +43,38 @@ impl Partition {
         if matches!(state.role, Role::Idle) {
             return None;
         }
-        let end = state.high_watermark;
-        let first = offset.max(state.log.log_start_offset());
-        let time_ms = if first < end { state.log.recent_time_of(first) } else { None };
-        // Groups may commit any number as their offset, so the subtraction could overflow.
-        Some(RecordsAhead { records: end.saturating_sub(offset).max(0), first, time_ms })
+        let end = state.high_watermark.max(state.start());
+        // A follower learns the high watermark late, so a consumer may be ahead of it.
+        let offset = if offset <= state.log.log_end_offset() { offset.min(end) } else { offset };
+        let local = offset.max(state.log.log_start_offset()).min(end)..end;
+        let recent = state.log.scan_recent_lag(local.clone());
+        Some(RecordsAhead { lag: ConsumerLag::of_offsets(offset, state.start()..end), local, recent })
     }
 
-    /// Returns the timestamp of the batch that contains `offset`, without waiting for the disk. Returns `ColdRead` if
-    /// the lookup would have to wait. See [`raftsman_log::Log::time_of_without_waiting`].
-    pub fn time_of(&self, offset: Offset) -> Result<Option<i64>, ColdRead> {
-        let found = self.state.lock().log.time_of_without_waiting(offset);
-        match found {
-            Ok(Ok(time_ms)) => Ok(time_ms),
-            Ok(Err(cold)) => Err(cold),
-            Err(error) => Ok(self.log_time_error(offset, &error)),
-        }
+    /// Scans a consumer's unread offsets. Returns `ColdRead` if the scan would have to wait for the disk.
+    pub fn scan_lag(&self, unread: &Range<Offset>) -> Result<ScannedLag, ColdRead> {
+        let scanned = self.state.lock().log.scan_lag_without_waiting(unread.clone());
+        scanned.unwrap_or_else(|error| Ok(self.log_scan_error(unread.start, &error)))
     }
 
-    /// Like [`time_of`](Self::time_of), but may wait for the disk.
-    pub fn time_from_disk(&self, offset: Offset, mut cold: ColdRead) -> Option<i64> {
+    /// Like [`scan_lag`](Self::scan_lag), but may wait for the disk.
+    pub fn scan_lag_from_disk(&self, unread: &Range<Offset>) -> ScannedLag {
         // Load the data without the replica's lock, so that appends are not delayed.
         for _ in 0..MAX_COLD_READS {
-            if !cold.load() {
-                break;
-            }
-            match self.time_of(offset) {
-                Ok(time_ms) => return time_ms,
-                Err(next) => cold = next,
+            match self.scan_lag(unread) {
+                Ok(scanned) => return scanned,
+                Err(cold) if cold.load() => {}
+                Err(_) => break,
             }
         }
-        let found = self.state.lock().log.time_of(offset);
-        found.unwrap_or_else(|error| self.log_time_error(offset, &error))
+        let scanned = self.state.lock().log.scan_lag(unread.clone());
+        scanned.unwrap_or_else(|error| self.log_scan_error(unread.start, &error))
     }
 
-    /// Logs a failed timestamp read and returns `None`. The read only serves metrics, so the error is not handled here.
+    /// Logs a failed scan and returns an empty result. The scan only serves metrics, so the error is not handled here.
     /// It is handled when a consumer's fetch runs into the same error.
-    fn log_time_error(&self, offset: Offset, error: &ReadError) -> Option<i64> {
-        tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
-        None
+    fn log_scan_error(&self, offset: Offset, error: &ReadError) -> ScannedLag {
+        tracing::debug!(partition = %self.name(), offset, "cannot scan the unread records for metrics: {error}");
+        ScannedLag::default()
     }
 }

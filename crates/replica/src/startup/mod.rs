@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use crate::background::drivers::Threads;
 use crate::bookkeeping::absent::AbsentReplicas;
 use crate::bookkeeping::awaited::AwaitedReplicas;
-use crate::bookkeeping::record_times::RecordTimes;
+use crate::bookkeeping::lag_scans::LagScans;
 use crate::disk::log_memory::LogMemory;
 use crate::manager::{Drivers, Replicas};
 use crate::partition::core::{Core, Directories};
@@ -83,7 +83,7 @@ impl ReplicaManager {
                 pending_replicas: Mutex::default(),
                 streams: Mutex::default(),
                 memory,
-                record_times: RecordTimes::default(),
+                lag_scans: LagScans::default(),
                 publishing: Mutex::default(),
                 checkpointing: Mutex::default(),
                 awaited: AwaitedReplicas::default(),

@@ -30,7 +30,7 @@ fn await_unread(cluster: &Cluster, broker: i32, offset: i64, expected: (i64, u64
     await_condition(&format!("broker {broker} knows what is behind offset {offset}"), || {
         let lag = consumer_lag(cluster, broker, offset);
         let hours = |age: Duration| age.as_secs() / HOUR.as_secs();
-        lag.and_then(|lag| Some((lag.records, hours(lag.age?)))) == Some(expected)
+        lag.and_then(|lag| Some((lag.records?, hours(lag.age?)))) == Some(expected)
     });
 }
 
@@ -52,7 +52,10 @@ fn every_broker_can_tell_what_a_consumer_has_not_read() {
         await_unread(&cluster, broker, 4, (16, 3));
         await_unread(&cluster, broker, 10, (10, 2));
         await_unread(&cluster, broker, 20, (0, 0));
-        await_unread(&cluster, broker, i64::MIN, (i64::MAX, 3));
+        await_unread(&cluster, broker, i64::MIN, (20, 3));
+        await_condition("an offset beyond the end is reported", || {
+            consumer_lag(&cluster, broker, 21) == Some(ConsumerLag { records: None, age: None, deleted: 0 })
+        });
     }
     let unknown = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: 0 };
     assert_eq!(cluster.block_on(1, cluster.manager(1).consumer_lag(vec![(unknown, 0)])), [None]);

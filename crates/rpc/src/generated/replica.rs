@@ -52,12 +52,15 @@ pub struct UnreadReply {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Unread {
-    /// Absent if this broker cannot tell.
+    /// Absent if this broker cannot tell, or if the position is beyond the end of the log.
     #[prost(int64, optional, tag = "1")]
     pub records: ::core::option::Option<i64>,
     /// The age of the first record that is not read. Absent while it is not known.
     #[prost(uint64, optional, tag = "2")]
     pub age_ms: ::core::option::Option<u64>,
+    /// The offsets between the position and the start of the log. Absent if this broker cannot tell.
+    #[prost(int64, optional, tag = "3")]
+    pub deleted: ::core::option::Option<i64>,
 }
 /// A follower's message. It may combine any fields, but may refer only to subscriptions of earlier
 /// frames: the leader may handle the other fields before `subscribe`.

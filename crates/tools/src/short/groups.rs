@@ -1,18 +1,15 @@
 //! `raftsman groups`: consumer, share and streams groups.
 
-use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_client::any_group::{self, Group, Kind};
-use raftsman_client::{Client, GroupMember, WaitingRecords};
+use raftsman_client::Client;
 use raftsman_settings::syntax::similar;
-use raftsman_types::{ErrorCode, TopicPartition, listed};
-use serde_json::{Value, json};
+use raftsman_types::{ErrorCode, listed};
 
-use super::LogRanges;
-use super::reset::{Reset, reset};
 use super::group_report::{StallCheck, describe, list};
+use super::reset::{Reset, reset};
 use crate::addressing::ClusterArguments;
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
@@ -64,7 +61,9 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
         let servers = target.connection.bootstrap_server()?;
         match action {
             Action::List(check) => list(client, *check, *format).await?,
-            Action::Describe { group, check } => describe(client, existing(client, group).await?, *check, *format).await?,
+            Action::Describe { group, check } => {
+                describe(client, existing(client, group).await?, *check, *format).await?
+            }
             Action::Reset(arguments) => reset(client, arguments, servers, *format).await?,
             Action::Delete { groups, yes } => {
                 for name in groups {
@@ -105,4 +104,3 @@ pub(super) fn check_inactive(Group { described, .. }: &Group) -> Result<(), Fail
     let clients = listed(described.members.iter().map(|member| &member.client_id), 5);
     Err(Failure::Message(format!("group {} is active; stop its members first: {clients}", described.group_id)))
 }
-

@@ -5,7 +5,9 @@ mod group_report;
 pub mod groups;
 mod position;
 pub mod produce;
-mod record;
+mod progress;
+pub mod record;
+pub mod record_line;
 mod reset;
 pub mod topics;
 

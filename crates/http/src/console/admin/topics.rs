@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
+use axum::http::StatusCode;
 use raftsman_client::{ConfigChange, ConfigResource, NewTopic, Offsets, ResourceKind};
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 use serde::Deserialize;
@@ -14,7 +15,7 @@ use super::{outcome, parse};
 use crate::console::Shared;
 use crate::console::query::Query;
 use crate::console::response::{Failure, HandlerResult};
-use crate::console::topics::find;
+use crate::console::topics::{find, is_internal};
 use crate::console::user::ConsoleUser;
 
 /// How long a response waits until this node knows of a new topic.
@@ -112,5 +113,11 @@ pub(crate) async fn delete_records(
 }
 
 pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {
-    outcome(user.client.delete_topic(query.need("name")?).await)
+    let name = query.need("name")?;
+    if is_internal(name) {
+        let message =
+            format!("the cluster keeps its own state in {name}; only `raftsman topics delete --force` deletes it");
+        return Err(Failure::new(StatusCode::CONFLICT, message));
+    }
+    outcome(user.client.delete_topic(name).await)
 }

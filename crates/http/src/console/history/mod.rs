@@ -7,6 +7,7 @@ mod trend;
 
 use axum::extract::State;
 use parking_lot::Mutex;
+use raftsman_client::group_lag::{Stall, Stalls};
 use raftsman_metadata::Resource;
 use raftsman_types::StableSort;
 use serde_json::{Value, json};
@@ -21,10 +22,13 @@ use series::{Point, Samples};
 pub(super) use trend::Trend;
 
 const MAX_CHARTED_GROUPS: usize = 5;
+/// The period over which a topic's rate is averaged.
+const RATE_WINDOW_MS: i64 = 60_000;
 
 #[derive(Default)]
 pub(super) struct History {
     samples: Mutex<Samples>,
+    stalls: Mutex<Stalls>,
     viewed: Notify,
 }
 
@@ -35,6 +39,29 @@ impl History {
         let samples = self.samples.lock();
         let points = samples.of_group(group, &|topic| user.may_describe(Resource::Topic(topic)));
         trend::trend(&samples.times, &points?)
+    }
+
+    /// A group's stalled partitions in the topics that the user may describe.
+    pub fn stalls(&self, group: &str, user: &ConsoleUser) -> Vec<Stall> {
+        let mut stalls = self.stalls.lock().of(group);
+        stalls.retain(|stall| user.may_describe(Resource::Topic(&stall.at.topic)));
+        stalls
+    }
+
+    /// The stalled groups that the user may describe, by name.
+    pub fn stalled_groups(&self, user: &ConsoleUser) -> Vec<(String, Vec<Stall>)> {
+        self.viewed.notify_one();
+        let names = Vec::from_iter(self.stalls.lock().groups_with_backlog().into_iter().map(str::to_owned));
+        let visible = names.into_iter().filter(|name| user.may_describe(Resource::Group(name)));
+        let stalled = |name: String| Some(self.stalls(&name, user)).filter(|it| !it.is_empty()).map(|it| (name, it));
+        visible.filter_map(stalled).collect()
+    }
+
+    /// The records per second that were recently written to a topic.
+    pub fn rate(&self, topic: &str) -> Option<f64> {
+        self.viewed.notify_one();
+        let samples = self.samples.lock();
+        recent_rate(&samples.times, &samples.of_topics(&[topic]))
     }
 }
 
@@ -80,4 +107,30 @@ fn rates(times: &[i64], points: &[Point], count: fn(Point, Point) -> f64) -> Val
         (records >= 0.0).then(|| records * 1_000.0 / (times[index] - times[before]) as f64)
     };
     (0..points.len()).map(rate).collect()
+}
+
+/// Averages over the samples since the last gap.
+fn recent_rate(times: &[i64], points: &[Point]) -> Option<f64> {
+    let last = *times.last()?;
+    let is_recent = |index: &usize| last - times[*index] < RATE_WINDOW_MS && !points[*index].produced.is_nan();
+    let first = (1..times.len()).rev().take_while(is_recent).last()?;
+    let records: f64 = points[first..].iter().map(|point| point.produced).sum();
+    Some(records * 1_000.0 / (last - times[first - 1]) as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_covers_the_last_minute_without_gaps() {
+        for (produced, expected) in [
+            ([900.0, 900.0, 30.0, 90.0], Some(2.0)),
+            ([0.0, 0.0, f64::NAN, 90.0], Some(3.0)),
+            ([0.0, 0.0, 30.0, f64::NAN], None),
+        ] {
+            let points = produced.map(|produced| Point { produced, lag: 0.0 });
+            assert_eq!(recent_rate(&[0, 30_000, 60_000, 90_000], &points), expected, "{produced:?}");
+        }
+    }
 }

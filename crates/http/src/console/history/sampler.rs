@@ -4,15 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::peers::broker_client_id;
-use raftsman_client::any_group::Group;
-use raftsman_client::{Client, OffsetAt, Offsets};
+use raftsman_client::Client;
+use raftsman_client::any_group::{Group, ask_all};
+use raftsman_client::group_lag::{ConsumerLag, GroupLags};
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{StableSort, TopicPartition};
 use tokio::time::{sleep, timeout};
 
 use super::series::{Point, Sample};
 use crate::console::feed::now_ms;
-use crate::console::lag::{self, Lag};
+use crate::console::lag;
 use crate::console::topics::is_internal;
 use crate::console::{LOGGER, Parts};
 
@@ -31,9 +32,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(180);
 #[derive(Default)]
 struct Survey {
     image: Arc<MetadataImage>,
-    ends: Offsets,
     groups: Vec<Group>,
-    retained: Offsets,
+    lags: GroupLags,
 }
 
 pub(in crate::console) async fn run(console: &Parts) {
@@ -47,19 +47,19 @@ pub(in crate::console) async fn run(console: &Parts) {
         }
         let image = console.metadata.load();
         let survey = match console.clients.of(broker_client_id(&image, console.node_id)) {
-            Ok(client) => Survey::take(&client, image).await,
+            Ok(client) => Survey::take(console, &client, image).await,
             Err(error) => return tracing::warn!(target: LOGGER, "the console has no charts: {error}"),
         };
         let sample = survey.since(&previous);
         let is_busy = sample.topics.values().any(|point| point.produced > 0.0);
         console.history.samples.lock().record(now_ms(), sample);
-        let cost = PAUSE_PER_GROUP * survey.groups.len() as u32 + PAUSE_PER_PARTITION * survey.ends.len() as u32;
+        console.history.stalls.lock().observe(now_ms(), &survey.groups, &survey.lags);
+        let cost = PAUSE_PER_GROUP * survey.groups.len() as u32 + PAUSE_PER_PARTITION * survey.lags.ends.len() as u32;
         let shortest = cost.clamp(VIEWED_PAUSE, MAX_PAUSE);
         // Each broker may have a console.
         let cluster_cost = cost * survey.image.brokers.len() as u32;
         pause = cluster_cost.clamp(if is_busy { BUSY_PAUSE } else { IDLE_PAUSE }, MAX_PAUSE).saturating_sub(shortest);
-        previous = Survey { image: survey.image, ends: survey.ends, ..Survey::default() };
-        drop(survey.groups);
+        previous = survey.into_ends();
         sleep(shortest).await;
     }
 }
@@ -82,20 +82,35 @@ async fn groups(client: &Client) -> Vec<Group> {
     });
     listed.stable_sort_by_key(|group| group.state == "Empty");
     listed.truncate(MAX_GROUPS);
-    lag::describe_groups(client, &listed).await
+    ask_all(client, &listed).await
 }
 
 impl Survey {
-    async fn take(client: &Client, image: Arc<MetadataImage>) -> Survey {
+    async fn take(console: &Parts, client: &Client, image: Arc<MetadataImage>) -> Survey {
         let mut partitions = partitions(&image);
         let groups = match image.topic_by_name("__consumer_offsets") {
             Some(_) => timeout(GROUPS_TIMEOUT, groups(client)).await.unwrap_or_default(),
             None => Vec::new(),
         };
-        partitions.extend(groups.iter().flat_map(lag::read_by).filter(|at| is_internal(&at.topic)).cloned());
-        let ends = lag::offsets(client, &image, partitions, OffsetAt::Latest).await;
-        let retained = lag::retained(client, &image, &groups, &ends).await;
-        Survey { image, ends, groups, retained }
+        partitions.extend(groups.iter().flat_map(Group::partitions).filter(|at| is_internal(&at.topic)).cloned());
+        let mut lags = lag::measure(console, client, &groups, partitions).await;
+        for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
+            let Some(end) = lags.ends.get(at) else { continue };
+            let by_offsets = ConsumerLag::of_offsets(committed.offset, 0..*end);
+            let lag = lags.unread.entry((at.clone(), committed.offset)).or_insert(by_offsets);
+            // The replicas were asked later. Records that arrived in between belong to the next sample.
+            lag.records = lag.records.min(by_offsets.records);
+        }
+        Survey { image, groups, lags }
+    }
+
+    /// Keeps what the next sample is compared with.
+    fn into_ends(self) -> Survey {
+        Survey {
+            image: self.image,
+            groups: Vec::new(),
+            lags: GroupLags { ends: self.lags.ends, ..GroupLags::default() },
+        }
     }
 
     fn since(&self, previous: &Survey) -> Sample {
@@ -105,10 +120,8 @@ impl Survey {
             *sample.topics.entry(at.topic).or_default() += Point { produced, lag: 0.0 };
         }
         for group in &self.groups {
-            for at in lag::read_by(group) {
-                let positions = self.ends.get(at).zip(group.committed.get(at));
-                let behind = positions.map(|(end, committed)| end.saturating_sub(committed.offset).max(0));
-                let lag = Lag::of(group, at, behind, &self.retained).max.map_or(f64::NAN, |records| records as f64);
+            for at in group.partitions() {
+                let lag = self.lags.lag(group, at).max.map_or(f64::NAN, |records| records as f64);
                 let topics = sample.groups.entry(group.described.group_id.clone()).or_default();
                 *topics.entry(at.topic.clone()).or_default() += Point { produced: self.produced(previous, at), lag };
             }
@@ -118,7 +131,7 @@ impl Survey {
 
     fn produced(&self, previous: &Survey, at: &TopicPartition) -> f64 {
         let is_same_topic = previous.image.topic_ids.get(&at.topic) == self.image.topic_ids.get(&at.topic);
-        match (previous.ends.get(at).filter(|_| is_same_topic), self.ends.get(at)) {
+        match (previous.lags.ends.get(at).filter(|_| is_same_topic), self.lags.ends.get(at)) {
             (Some(before), Some(end)) if end >= before => (end - before) as f64,
             (None, Some(0)) => 0.0,
             // An offline partition accepts no records, and must not hide the throughput of the others.
@@ -138,7 +151,7 @@ mod tests {
         let at = TopicPartition { topic: "t".into(), partition: 0 };
         let survey = |end: Option<i64>| Survey {
             image: Arc::new(image(&[("t", &[[1, 2, 3]])])),
-            ends: Offsets::from_iter(end.map(|end| (at.clone(), end))),
+            lags: GroupLags { ends: end.map(|end| (at.clone(), end)).into_iter().collect(), ..GroupLags::default() },
             ..Survey::default()
         };
         assert_eq!(survey(Some(9)).since(&survey(Some(2))).topics["t"].produced, 7.0);

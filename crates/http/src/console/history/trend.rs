@@ -1,13 +1,12 @@
 //! Whether a group is catching up.
 
+use raftsman_client::group_lag::MAX_COMMIT_INTERVAL_MS;
 use serde::Serialize;
 
 use super::series::Point;
 
 const WINDOW_MS: i64 = 180_000;
 const MIN_SAMPLES: usize = 3;
-/// Longer than the commit interval of Kafka Streams, which is 30 s by default.
-const MAX_COMMIT_INTERVAL_MS: i64 = 45_000;
 
 /// Rates are changes of the lag in records per second.
 #[derive(Debug, PartialEq, Serialize)]
@@ -20,7 +19,7 @@ pub(in crate::console) enum Trend {
     FallingBehind {
         rate: f64,
     },
-    /// Records have been waiting since this time, and the group has committed none.
+    /// The group has made no progress in a partition since this time. The total lag does not show this.
     Stalled {
         since: i64,
     },
@@ -41,10 +40,6 @@ pub(super) fn trend(times: &[i64], points: &[Point]) -> Option<Trend> {
     let last = points.len() - 1;
     let step = |from: usize| consumed(points[from], points[from + 1]);
     let age_ms = |index: usize| times[last] - times[index];
-    let idle = (0..last).rev().take_while(|from| points[*from].lag > 0.0 && step(*from) == 0.0).last();
-    if let Some(since) = idle.filter(|since| age_ms(*since) >= MAX_COMMIT_INTERVAL_MS) {
-        return Some(Trend::Stalled { since: times[since] });
-    }
     let is_recent = |from: usize| age_ms(from) <= WINDOW_MS || last - from < MIN_SAMPLES;
     let first = (0..last).rev().take_while(|from| is_recent(*from) && !step(*from).is_nan()).last()?;
     if last - first + 1 < MIN_SAMPLES {
@@ -73,7 +68,7 @@ mod tests {
         for (produced, lags, expected) in [
             (10.0, &[50.0, 0.0][..], Some(CaughtUp)),
             (10.0, &[0.0, 10.0, 20.0], Some(FallingBehind { rate: 1.0 })),
-            (10.0, &[0.0, 10.0, 20.0, 30.0, 40.0, 50.0, 60.0], Some(Stalled { since: 10_000 })),
+            (10.0, &[0.0, 10.0, 20.0, 30.0, 40.0, 50.0, 60.0], Some(FallingBehind { rate: 1.0 })),
             (10.0, &[5.0, 15.0, 25.0, 5.0, 15.0, 25.0], Some(Steady)),
             (10.0, &[5.0, 15.0, 25.0, 5.0, 15.0, 25.0, 5.0], Some(Steady)),
             (10.0, &[180.0, 190.0, 200.0, 170.0, 140.0], Some(CatchingUp { rate: 3.0 })),

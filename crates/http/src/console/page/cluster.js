@@ -30,6 +30,7 @@ export function cluster(page) {
     return [
       headline(facts(state)),
       !live.lostAt && stale(page),
+      state.buildNotice && h('p.soft', {}, state.buildNotice),
       h('section', { 'aria-label': 'Brokers' }, brokerTable(state, disks), legend(state)),
       history(),
       moves.length > 0 && h('section', {}, h('h2', {}, 'Ongoing reassignments'), moveList(moves, state.moving)),
@@ -57,8 +58,7 @@ function brokerCount({ brokers }) {
 
 function facts(state) {
   return [fact('Brokers', brokerCount(state)), fact('Topics', number(state.topics), '#/topics'),
-    fact('Partitions', number(state.partitions)), fact('Controller', live.lostAt || !state.inContact ? 'unknown' : state.controller === null ? 'none' : `Node ${state.controller}`),
-    state.kafka && fact('Protocol', `Kafka ${state.kafka.split('-')[0]}`)];
+    fact('Partitions', number(state.partitions)), fact('Controller', live.lostAt || !state.inContact ? 'unknown' : state.controller === null ? 'none' : `Node ${state.controller}`)];
 }
 
 function brokerTable(state, disks) {
@@ -75,7 +75,7 @@ function brokerTable(state, disks) {
       broker.unreachableFrom.length > 0 && h('span.tag.bad', {}, brokenLinks(broker)),
       broker.demotionReason && h('span.tag.warn', { title: demotion(broker) }, 'demoted'),
       broker.failedDirectories > 0 && h('span.tag.bad', {}, plural(broker.failedDirectories, 'failed disk')),
-      broker.kafka !== state.kafka && broker.kafka && h('span.tag.plain', {}, `Kafka ${broker.kafka.split('-')[0]}`),
+      broker.kafka !== state.kafka && broker.kafka && h('span.tag.plain', {}, `supports metadata.version ${broker.kafka}`),
     ];
     return h('tr', { class: isDown ? 'down' : isUnknown ? 'unconfirmed' : '', 'data-key': `broker-${broker.id}`, 'data-row': true },
       h('th.id', { scope: 'row' }, h('a', { href: link('brokers', broker.id) }, h('span.hidden', {}, 'Broker '), broker.id)),
@@ -170,7 +170,8 @@ function connect(state) {
     h('p.copy', {}, h('code', {}, h('span.soft', {}, 'bootstrap.servers='), addresses),
       h('button.quiet', { type: 'button', onclick: () => copy(addresses, 'Addresses copied') }, 'Copy')),
     h('dl.small', {}, h('dt', {}, 'Cluster'), h('dd.mono', {}, state.clusterId ?? 'not formed yet'),
-      h('dt', {}, 'Raftsman'), h('dd', {}, `${state.release}${state.commit ? ` (${state.commit})` : ''} on node ${state.node}`)),
+      h('dt', {}, 'Raftsman'), h('dd', {}, `${state.release}${state.commit ? ` (${state.commit})` : ''} on node ${state.node}`),
+      state.kafka && [h('dt', {}, 'metadata.version'), h('dd', {}, state.kafka)]),
   ];
 }
 

@@ -3,11 +3,11 @@
 import { h } from './dom.js';
 import { clusterNow } from './form.js';
 import { plural } from './format.js';
-import { fact } from './pieces.js';
+import { fact, link } from './pieces.js';
 import { ask } from './server.js';
 
 /**
- * @typedef {{ kind: string, severity: string, title: string, details: string[], isFromMetadata?: boolean }} Finding
+ * @typedef {{ kind: string, severity: string, title: string, details: string[], isFromMetadata?: boolean, groups?: string[] }} Finding
  * @typedef {{ findings: Finding[], spareNodes: number | null }} Report
  */
 
@@ -15,7 +15,7 @@ import { ask } from './server.js';
 const TONES = { critical: 'bad', problem: 'warn', unknown: 'unknown', warning: 'unknown' };
 const TOPICS = '#/topics?internal=1&sort=-state';
 /** @type {Record<string, string>} */
-const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links' };
+const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links', stalled: '#/groups' };
 
 /**
  * Repeats a check from time to time, and soon after the cluster has changed. Large clusters are checked less often.
@@ -44,7 +44,8 @@ export function followHealth(page) {
   const quick = repeat(page, { quick: 1 }, 500);
   const full = repeat(page, {}, 1500);
   return (/** @type {unknown[]} */ facts) => {
-    const all = [...quick()?.findings ?? [], ...full()?.findings.filter(finding => !finding.isFromMetadata) ?? []];
+    // Problems of the cluster come first, because they may be why a group is stalled.
+    const all = [...quick()?.findings.filter(finding => finding.kind !== 'stalled') ?? [], ...full()?.findings.filter(finding => !finding.isFromMetadata) ?? []];
     const distinct = [...new Map(all.map(finding => [finding.kind, finding])).values()];
     const findings = Object.keys(TONES).flatMap(severity => distinct.filter(finding => finding.severity === severity));
     const [tone, title] = verdict(findings[0], Boolean(quick() && full()));
@@ -54,7 +55,7 @@ export function followHealth(page) {
     return h('header.headline', {},
       h('h1', { class: tone, 'aria-live': 'polite' }, title),
       tone === 'good' && h('p', {}, 'Every replica is in sync, and all health checks pass.'),
-      tone === 'warn' && spare !== null && h('p', {}, 'No check has found an outage for clients.'),
+      tone === 'warn' && spare !== null && h('p', {}, findings[0].kind === 'stalled' ? 'The health checks of the cluster pass, but records are not being consumed.' : 'No check has found an outage for clients.'),
       findings.length > 0 && h('ul.findings', { 'aria-label': 'Findings' }, findings.map(item)),
       h('dl.facts', {}, facts, fact('Survives', survives)));
   };
@@ -72,6 +73,7 @@ function verdict(worst, isChecked) {
 }
 
 /** @param {Finding} finding */
-const item = ({ kind, severity, title, details }) => h('li', { 'data-key': kind },
+const item = ({ kind, severity, title, details, groups = [] }) => h('li', { 'data-key': kind },
   h('strong.state', { class: TONES[severity] }, kind in PAGES ? h('a', { href: PAGES[kind] }, title) : title),
-  h('div.soft', {}, details.map(line => h('div', {}, line.replaceAll('\t', ' · ')))));
+  h('div.soft', {}, details.map((line, i) => h('div', {}, i < groups.length
+    ? [h('a.mono', { href: link('groups', groups[i]) }, groups[i]), line.slice(groups[i].length)] : line.replaceAll('\t', ' · ')))));

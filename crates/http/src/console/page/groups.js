@@ -5,7 +5,7 @@ import { action } from './form.js';
 import { number, plural } from './format.js';
 import { deleteGroup, resetOffsets } from './group-forms.js';
 import { followHistory } from './history.js';
-import { ageText, lagCaveats, lagSentence, lagText, trendSentence, trendState, waitingSection } from './lag.js';
+import { ageText, lagCaveats, lagSentence, lagText, partitionTags, trendSentence, trendState, waitingSection } from './lag.js';
 import { bar, empty, link, loading, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
 
@@ -96,7 +96,7 @@ function partitionTable(page, state) {
   // Members of a share group read the same partitions.
   const readers = members => members.length === 0 ? h('span.none', {}, 'nobody') : members.length > 2 ? plural(members.length, 'member') : members.map(name).join(', ');
   const row = at => h('tr', { 'data-key': `${at.topic}-${at.partition}`, 'data-row': true },
-    h('th', { scope: 'row' }, h('a.mono.whole', { href: `${link('topics', at.topic)}?partition=${at.partition}&start=offset&offset=${at.committed ?? 0}` }, `${at.topic}-${at.partition}`)),
+    h('th', { scope: 'row' }, h('a.mono.whole', { href: `${link('topics', at.topic)}?partition=${at.partition}&start=offset&offset=${at.committed ?? 0}` }, `${at.topic}-${at.partition}`), partitionTags(at)),
     h('td.num', { 'data-label': state.kind === 'share' ? 'finished' : 'committed' }, number(at.committed)),
     h('td.num', { 'data-label': 'end' }, number(at.end)),
     h('td.wide', {}, readers(at.members)),

@@ -10,9 +10,11 @@ import { link, table } from './pieces.js';
  * @typedef {{ lag: number | null, minLag: number, maxLag: number | null, age: number | null }} Lag
  * @typedef {{ kind: string, rate: number, since: number }} Trend
  * @typedef {{ backoff: number, delayed: number, blocked: number, nextDue: number | null, blockingOffset: number | null, isLimitReached: boolean }} Waiting
- * @typedef {Lag & { topic: string, partition: number, mayWait: boolean, waiting: Waiting | null }} Partition
- * @typedef {Lag & { kind: string, trend: Trend | null, partitions: Partition[] }} Group
+ * @typedef {Lag & { topic: string, partition: number, mayWait: boolean, waiting: Waiting | null, rangeProblem?: string, stalledSince?: number }} Partition
+ * @typedef {Lag & { kind: string, trend: Trend | null, isOutOfRange?: boolean, partitions: Partition[] }} Group
  */
+
+const NAMED = 5;
 
 /** @type {Record<string, string>} */
 const TONES = { 'caught-up': 'good', 'catching-up': 'good', 'falling-behind': 'warn', stalled: 'bad' };
@@ -37,9 +39,13 @@ export function lagSentence(group) {
 
 /** @param {Group} group */
 export function lagCaveats({ partitions }) {
-  const silent = partitions.filter(({ maxLag }) => maxLag === null).length;
-  const uncommitted = partitions.filter(({ lag }) => lag === null).length - silent;
+  const outOfRange = partitions.filter(({ rangeProblem }) => rangeProblem);
+  const unknown = partitions.filter(({ lag, rangeProblem }) => lag === null && !rangeProblem);
+  const silent = unknown.filter(({ maxLag }) => maxLag === null).length;
+  const uncommitted = unknown.length - silent;
   return [
+    outOfRange.length > 0 && h('p.stale', {}, outOfRange.slice(0, NAMED).map(({ topic, partition, rangeProblem }) => `In ${topic}-${partition}, ${rangeProblem}. `),
+      outOfRange.length > NAMED && `The offsets of ${plural(outOfRange.length - NAMED, 'more partition')} are out of range. `, 'Consumers continue according to auto.offset.reset.'),
     silent > 0 && h('p.stale', {}, `The lag is unknown in ${plural(silent, 'partition')} whose leader is missing or not responding.`),
     uncommitted > 0 && h('p.stale', {}, `The group has committed no offset in ${plural(uncommitted, 'partition')}, so all records there may be unread. The chart includes them.`),
   ];
@@ -50,12 +56,24 @@ export function lagCaveats({ partitions }) {
  * @param {Group} group
  */
 function trendKind({ maxLag, trend }) {
+  if (trend?.kind === 'stalled') return 'stalled';
   if (maxLag === 0) return 'caught-up';
   return maxLag === null || !trend || trend.kind === 'caught-up' ? 'unknown' : trend.kind;
 }
 
 /** @param {Group} group */
-export const trendState = group => h('span.state', { class: TONES[trendKind(group)] }, trendKind(group).replace('-', ' '));
+export const trendState = group => [h('span.state', { class: TONES[trendKind(group)] }, trendKind(group).replace('-', ' ')),
+  group.isOutOfRange && h('span.tag.bad', {}, 'out of range')];
+
+/** @param {Partition} partition */
+export const partitionTags = ({ stalledSince, rangeProblem }) => [stalledSince && h('span.tag.bad', {}, 'stalled'),
+  rangeProblem && h('span.tag.bad', { title: rangeProblem }, 'out of range')];
+
+/** @param {Group} group */
+function stalledPartitions({ partitions }) {
+  const names = partitions.filter(({ stalledSince }) => stalledSince).map(({ topic, partition }) => `${topic}-${partition}`);
+  return names.length > NAMED ? plural(names.length, 'partition') : names.join(', ');
+}
 
 /** @param {Group} group */
 export function trendSentence(group) {
@@ -66,7 +84,7 @@ export function trendSentence(group) {
   const words = {
     'catching-up': () => `Catching up by ${speed}: about ${duration(1000 * Number(group.maxLag) / rate)} to go`,
     'falling-behind': () => `Falling behind by ${speed}`,
-    stalled: () => `Stalled: no progress for at least ${duration(now() - since)}`,
+    stalled: () => `Stalled: no progress in ${stalledPartitions(group)} for at least ${duration(now() - since)}`,
     steady: () => 'The lag is steady',
   }[kind];
   return words && h('p.trend', {}, h('span.state', { class: TONES[kind] }, words()));

@@ -1,9 +1,10 @@
 // The list of topics, and one topic with its tabs.
 
 import { aclList } from './acls.js';
+import { rounded } from './chart.js';
 import { h } from './dom.js';
 import { action } from './form.js';
-import { bytes, number, plural } from './format.js';
+import { bytes, duration, number, plural } from './format.js';
 import { groupTable, incomplete } from './groups.js';
 import { followHistory } from './history.js';
 import { live } from './live.js';
@@ -30,6 +31,7 @@ export function topics(page) {
     const inner = answer.topics.filter(topic => topic.isInternal).length;
     const fitting = answer.topics.filter(topic => (internal || needle || !topic.isInternal) && topic.name.toLowerCase().includes(needle));
     const all = sorted(fitting, page, 'name', { name: topic => topic.name, partitions: topic => topic.partitions,
+      rate: topic => topic.rate, retention: ({ retention }) => retention && (retention.ms ?? Number.MAX_VALUE),
       size: topic => topic.bytes, bucket: topic => topic.bucketBytes, state: topic => severity(topic) });
     return [
       h('header.headline.row', {}, h('h1', {}, 'Topics'), h('p', {}, `${plural(answer.topics.length - inner, 'topic')}`)),
@@ -48,7 +50,7 @@ export function topics(page) {
 
 const noTopics = needle => needle
   ? empty('No topic has such a name', 'The filter matches substrings and ignores case.')
-  : empty('There are no topics yet', 'Create the first one: ', h('code', {}, `raftsman kafka-topics --bootstrap-server ${live.cluster?.brokers[0]?.address ?? '127.0.0.1:9092'} --create --topic orders`));
+  : empty('There are no topics yet', 'Create the first one: ', h('code', {}, `raftsman topics create orders -b ${live.cluster?.brokers[0]?.address ?? '127.0.0.1:9092'}`));
 
 const severity = topic => topic.leaderless ? 4 : topic.readOnly ? 3 : topic.underReplicated ? 2 : topic.moving ? 1 : 0;
 
@@ -61,6 +63,13 @@ function health(topic) {
   return h('span.state.good', {}, topic.isMirror ? 'local replicas in sync' : 'in sync');
 }
 
+/** @param {{ ms: number | null, bytes: number | null, isCompacted: boolean } | null} retention */
+function retentionText(retention) {
+  if (!retention) return '–';
+  const limits = [retention.ms !== null && duration(retention.ms), retention.bytes !== null && `${bytes(retention.bytes)} per partition`];
+  return [retention.isCompacted && 'compacted', limits.filter(Boolean).join(' or ')].filter(Boolean).join(', ') || 'forever';
+}
+
 function topicTable(page, rows) {
   const largest = Math.max(...rows.map(topic => topic.bytes ?? 0));
   const hasBucket = rows.some(topic => topic.bucketBytes !== null);
@@ -68,11 +77,14 @@ function topicTable(page, rows) {
     h('th', { scope: 'row' }, h('a.mono.whole', { href: link('topics', topic.name) }, topic.name), topic.isMirror && h('span.tag', {}, 'mirror')),
     h('td.num', { 'data-label': 'partitions' }, number(topic.partitions)),
     h('td.num.wide', { 'data-label': 'replicas' }, `× ${topic.replicas}`),
+    h('td.num', { 'data-label': 'records/s' }, topic.rate === null ? '–' : rounded(topic.rate)),
+    h('td.num.wide', {}, retentionText(topic.retention)),
     h('td.num.size', {}, bar(topic.bytes ?? 0, largest, 'plain'), h('span', {}, bytes(topic.bytes))),
     hasBucket && h('td.num.wide', {}, bytes(topic.bucketBytes)),
     h('td', {}, health(topic)));
   return h('table.topics', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), sortable(page, 'partitions', 'Partitions', { class: 'num' }, true),
-    h('th.num.wide', { scope: 'col' }, 'Replicas'), sortable(page, 'size', hasBucket ? 'On disk' : 'Size', { class: 'num' }, true),
+    h('th.num.wide', { scope: 'col' }, 'Replicas'), sortable(page, 'rate', 'Records/s', { class: 'num' }, true),
+    sortable(page, 'retention', 'Retention', { class: 'num wide' }, true), sortable(page, 'size', hasBucket ? 'On disk' : 'Size', { class: 'num' }, true),
     hasBucket && sortable(page, 'bucket', 'In object storage', { class: 'num wide' }, true), sortable(page, 'state', 'State', {}, true))),
   h('tbody', {}, rows.map(row)));
 }

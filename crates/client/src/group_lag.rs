@@ -1,0 +1,267 @@
+//! The lag of whole groups, and their stalled partitions, for the commands and the console.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub use raftsman_records::ConsumerLag;
+use raftsman_types::TopicPartition;
+
+use crate::Offsets;
+use crate::any_group::{Group, Kind};
+
+/// A partition is stalled if its records wait this long without progress. Kafka Streams commits every 30 s by default.
+pub const MAX_COMMIT_INTERVAL_MS: i64 = 45_000;
+
+/// The bounds of a lag in records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LagBounds {
+    pub min: i64,
+    /// `None` if a leader or the coordinator has not responded, or an offset is beyond the end of its log.
+    pub max: Option<i64>,
+}
+
+impl LagBounds {
+    pub const UNKNOWN: LagBounds = LagBounds { min: 0, max: None };
+
+    pub fn exact(self) -> Option<i64> {
+        self.max.filter(|max| *max == self.min)
+    }
+}
+
+/// What the partitions of some groups report. Whatever is missing is unknown.
+#[derive(Debug, Default)]
+pub struct GroupLags {
+    /// By partition and committed offset.
+    pub unread: BTreeMap<(TopicPartition, i64), ConsumerLag>,
+    /// Needed only for the partitions without a committed offset.
+    pub starts: Offsets,
+    pub ends: Offsets,
+    /// The `delivery.delay.ms` of the topics that have one.
+    pub delays_ms: BTreeMap<Arc<str>, i64>,
+}
+
+impl GroupLags {
+    pub fn unread(&self, group: &Group, at: &TopicPartition) -> Option<ConsumerLag> {
+        self.unread.get(&(at.clone(), group.committed.get(at)?.offset)).copied()
+    }
+
+    pub fn lag(&self, group: &Group, at: &TopicPartition) -> LagBounds {
+        let unread = self.unread(group, at).and_then(|unread| unread.records);
+        let exact = match group.kind {
+            // The coordinator counts markers, and the log counts finished records.
+            Kind::Share => group.unfinished.get(at).map(|records| unread.map_or(*records, |it| it.min(*records))),
+            Kind::Consumer | Kind::Streams => unread,
+        };
+        match exact {
+            Some(records) => LagBounds { min: records, max: Some(records) },
+            None if group.committed.contains_key(at) => LagBounds::UNKNOWN,
+            // A consumer without a committed offset may have read any number of the records.
+            None => {
+                let retained = self.ends.get(at).zip(self.starts.get(at)).map(|(end, start)| (end - start).max(0));
+                LagBounds { min: 0, max: retained }
+            }
+        }
+    }
+
+    /// Without any partition the lag is unknown, because the group may be about to get some.
+    pub fn total(&self, group: &Group) -> LagBounds {
+        let add = |sum: LagBounds, lag: LagBounds| LagBounds {
+            min: sum.min.saturating_add(lag.min),
+            max: sum.max.zip(lag.max).map(|(sum, more)| sum.saturating_add(more)),
+        };
+        group.partitions().into_iter().map(|at| self.lag(group, at)).reduce(add).unwrap_or(LagBounds::UNKNOWN)
+    }
+
+    /// How long the first unread record has waited.
+    pub fn age_ms(&self, group: &Group, at: &TopicPartition) -> Option<i64> {
+        self.unread(group, at)?.age.map(|age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
+    }
+
+    pub fn oldest_ms(&self, group: &Group) -> Option<i64> {
+        group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(|at| self.age_ms(group, at)).max()
+    }
+
+    /// Why the group's committed offset is out of range, if it is.
+    pub fn range_problem(&self, group: &Group, at: &TopicPartition) -> Option<String> {
+        let unread = self.unread(group, at)?;
+        let offset = group.committed.get(at)?.offset;
+        // The deleted offsets may have been markers or gaps.
+        let why = match (unread.records, unread.deleted) {
+            (None, _) => "it is beyond the end of the log".to_owned(),
+            (_, 0) => return None,
+            (_, 1) => "up to 1 unread record was deleted".to_owned(),
+            (_, deleted) => format!("up to {deleted} unread records were deleted"),
+        };
+        Some(format!("offset {offset} is out of range: {why}"))
+    }
+
+    /// Whether the group has unread records that it could receive now.
+    pub fn has_due_records(&self, group: &Group, at: &TopicPartition) -> bool {
+        let Some(count) = self.lag(group, at).max.filter(|count| *count > 0) else { return false };
+        if let Some(waiting) = group.waiting.get(at).copied().flatten() {
+            return waiting.next_due_ms.is_none() || waiting.backoff + waiting.delayed + waiting.blocked < count;
+        }
+        self.delays_ms.get(&at.topic).zip(self.age_ms(group, at)).is_none_or(|(delay_ms, age_ms)| age_ms > *delay_ms)
+    }
+}
+
+/// Finds the partitions in which a group makes no progress, by comparing observations. Progress in other partitions
+/// does not count.
+#[derive(Debug, Default)]
+pub struct Stalls {
+    observed_ms: i64,
+    backlogs: BTreeMap<String, BTreeMap<TopicPartition, Backlog>>,
+}
+
+/// A partition with due records.
+#[derive(Debug, Clone, Copy)]
+struct Backlog {
+    committed: Option<i64>,
+    unfinished: Option<i64>,
+    /// The end of the log when the backlog was first seen.
+    end: Option<i64>,
+    /// `None` while the records may be older than the consumer's start, which `auto.offset.reset=latest` skips.
+    since_ms: Option<i64>,
+}
+
+/// A partition whose records have waited since `since_ms`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stall {
+    pub at: TopicPartition,
+    pub committed: Option<i64>,
+    pub since_ms: i64,
+}
+
+impl Stalls {
+    /// Forgets the groups and partitions that this observation lacks.
+    pub fn observe(&mut self, now_ms: i64, groups: &[Group], lags: &GroupLags) {
+        let mut before = std::mem::take(&mut self.backlogs);
+        self.observed_ms = now_ms;
+        for group in groups {
+            let earlier = before.remove(&group.described.group_id).unwrap_or_default();
+            let mut backlogs = BTreeMap::new();
+            for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
+                let committed = group.committed.get(at).map(|it| it.offset);
+                let (unfinished, end) = (group.unfinished.get(at).copied(), lags.ends.get(at).copied());
+                let new = Backlog { committed, unfinished, end, since_ms: None };
+                // A share group can finish records without moving its start offset.
+                let unchanged = earlier.get(at).filter(|it| it.committed == committed && it.unfinished <= unfinished);
+                let mut backlog = Backlog { unfinished, ..*unchanged.unwrap_or(&new) };
+                if committed.is_some() || group.committed.is_empty() || end > backlog.end {
+                    backlog.since_ms.get_or_insert(now_ms);
+                }
+                backlogs.insert(at.clone(), backlog);
+            }
+            if !backlogs.is_empty() {
+                self.backlogs.insert(group.described.group_id.clone(), backlogs);
+            }
+        }
+    }
+
+    /// The groups that may have stalled partitions.
+    pub fn groups_with_backlog(&self) -> BTreeSet<&str> {
+        self.backlogs.keys().map(String::as_str).collect()
+    }
+
+    /// The group's stalled partitions at the last observation.
+    pub fn of(&self, group: &str) -> Vec<Stall> {
+        let stall = |(at, backlog): (&TopicPartition, &Backlog)| {
+            let since_ms = backlog.since_ms.filter(|since_ms| self.observed_ms - since_ms >= MAX_COMMIT_INTERVAL_MS)?;
+            Some(Stall { at: at.clone(), committed: backlog.committed, since_ms })
+        };
+        self.backlogs.get(group).into_iter().flatten().filter_map(stall).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{CommittedOffset, GroupDescription, GroupMember};
+
+    fn at(partition: i32) -> TopicPartition {
+        TopicPartition { topic: "t".into(), partition }
+    }
+
+    /// A group whose member has two partitions, each with a committed offset and an end. Records are a minute old.
+    fn observation(partitions: [(Option<i64>, i64); 2]) -> (Group, GroupLags) {
+        let member = GroupMember {
+            member_id: "m".to_owned(),
+            instance_id: None,
+            client_id: "c".to_owned(),
+            host: String::new(),
+            assignment: vec![at(0), at(1)],
+        };
+        let described = GroupDescription {
+            group_id: "g".to_owned(),
+            coordinator: 1,
+            state: "Stable".to_owned(),
+            protocol_type: "consumer".to_owned(),
+            assignor: "range".to_owned(),
+            members: vec![member],
+        };
+        let (committed, unfinished, waiting) = Default::default();
+        let mut group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting };
+        let mut lags = GroupLags::default();
+        for (at, (committed, end)) in (0..).map(at).zip(partitions) {
+            lags.starts.insert(at.clone(), 0);
+            lags.ends.insert(at.clone(), end);
+            if let Some(offset) = committed {
+                group.committed.insert(at.clone(), CommittedOffset { offset, leader_epoch: None });
+                let age = Some(Duration::from_secs(60));
+                lags.unread.insert((at, offset), ConsumerLag { age, ..ConsumerLag::of_offsets(offset, 0..end) });
+            }
+        }
+        (group, lags)
+    }
+
+    #[test]
+    fn a_lag_is_exact_only_if_that_of_every_partition_is() {
+        for (partitions, min, max) in [
+            ([(Some(4), 10), (None, 0)], 6, Some(6)),
+            ([(Some(4), 10), (None, 3)], 6, Some(9)),
+            ([(Some(4), 10), (Some(4), 3)], 6, None),
+        ] {
+            let (group, lags) = observation(partitions);
+            assert_eq!(lags.total(&group), LagBounds { min, max }, "{partitions:?}");
+            assert_eq!(lags.range_problem(&group, &at(1)).is_some(), max.is_none());
+        }
+        let (group, lags) = observation([(Some(4), 10), (Some(3), 3)]);
+        let share = Group { kind: Kind::Share, unfinished: [(at(0), 2), (at(1), 1)].into(), ..group };
+        assert_eq!(lags.total(&share).exact(), Some(2));
+    }
+
+    /// Observes the group every 15 s for a minute, and returns the stalled partitions with their times.
+    fn stalled(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<(i32, i64)> {
+        let mut stalls = Stalls::default();
+        for step in 0..5 {
+            let (group, lags) = observation(step);
+            stalls.observe(step * 15_000, &[group], &lags);
+        }
+        stalls.of("g").iter().map(|stall| (stall.at.partition, stall.since_ms)).collect()
+    }
+
+    #[test]
+    fn a_partition_is_stalled_whatever_the_others_do() {
+        assert_eq!(stalled(&|n| observation([(Some(0), 10), (Some(n), n + 5)])), [(0, 0)]);
+        assert_eq!(stalled(&|n| observation([(Some(0), n), (Some(0), n / 2)])), [(0, 15_000)]);
+        assert_eq!(stalled(&|n| observation([(None, 10 + n), (Some(n), n)])), [(0, 15_000)]);
+        assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [(0, 0)]);
+        assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
+    }
+
+    #[test]
+    fn delayed_records_and_finished_jobs_are_no_stall() {
+        let delayed = |delay_ms| {
+            let (group, lags) = observation([(Some(0), 10), (Some(0), 0)]);
+            (group, GroupLags { delays_ms: [("t".into(), delay_ms)].into(), ..lags })
+        };
+        assert_eq!((stalled(&|_| delayed(70_000)).len(), stalled(&|_| delayed(50_000)).len()), (0, 1));
+        let share = |step: i64| {
+            let (group, lags) = observation([(Some(0), 10), (Some(0), 10)]);
+            (Group { kind: Kind::Share, unfinished: [(at(0), 9 - step), (at(1), 1 + step)].into(), ..group }, lags)
+        };
+        assert_eq!(stalled(&share), [(1, 0)]);
+    }
+}

@@ -1,0 +1,261 @@
+//! `raftsman groups list` and `raftsman groups describe`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant, SystemTime};
+
+use clap::Args;
+use futures::StreamExt;
+use raftsman_client::any_group::{self, Group, Kind};
+use raftsman_client::group_lag::{ConsumerLag, GroupLags, MAX_COMMIT_INTERVAL_MS, Stalls};
+use raftsman_client::{Client, GroupListing, GroupMember, WaitingRecords};
+use raftsman_settings::topic;
+use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicPartition, WallTime, listed, span};
+use serde_json::{Value, json};
+
+use super::LogRanges;
+use crate::dialog::{Format, printable};
+use crate::failure::Failure;
+use crate::output::complain;
+
+const MAX_CONCURRENT_SCANS: usize = 16;
+/// For all scans of a command together.
+const SCAN_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, Copy, Args)]
+pub struct StallCheck {
+    /// If records are waiting, watch for 45 s and name the partitions that make no progress. Exits with 1 if there
+    /// are any.
+    #[arg(long)]
+    check_stalls: bool,
+}
+
+/// Groups with their lag.
+struct Survey {
+    groups: Vec<Group>,
+    lags: GroupLags,
+    stalls: Stalls,
+    /// The partitions whose lag comes from offsets alone, and why.
+    unscanned: BTreeMap<TopicPartition, String>,
+    completeness: Result<(), Failure>,
+}
+
+impl Survey {
+    async fn take(client: &Client, groups: Vec<Group>) -> Result<Survey, Failure> {
+        let partitions = BTreeSet::from_iter(groups.iter().flat_map(Group::partitions));
+        let ranges = LogRanges::ask(client, partitions.into_iter().cloned().collect()).await?;
+        let completeness = ranges.check_complete();
+        let mut lags = GroupLags { starts: ranges.starts, ends: ranges.ends, ..GroupLags::default() };
+        for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
+            if let Some((start, end)) = lags.starts.get(at).zip(lags.ends.get(at)) {
+                let lag = ConsumerLag::of_offsets(committed.offset, *start..*end);
+                lags.unread.insert((at.clone(), committed.offset), lag);
+            }
+        }
+        let unscanned = scan(client, &mut lags).await;
+        Ok(Survey { groups, lags, stalls: Stalls::default(), unscanned, completeness })
+    }
+
+    /// Repeats the survey after the longest commit interval, unless no records wait.
+    async fn find_stalls(mut self, client: &Client) -> Result<Survey, Failure> {
+        let topics = BTreeSet::from_iter(self.lags.ends.keys().map(|at| &*at.topic));
+        let delays = client.topic_config(&Vec::from_iter(topics), topic::DELIVERY_DELAY_MS.name()).await?;
+        let delays = delays.iter().filter_map(|(topic, ms)| Some((topic.as_str().into(), ms.parse::<i64>().ok()?)));
+        self.lags.delays_ms = delays.filter(|(_, ms)| *ms > 0).collect_map();
+        let mut stalls = Stalls::default();
+        stalls.observe(0, &self.groups, &self.lags);
+        if stalls.groups_with_backlog().is_empty() {
+            return Ok(self);
+        }
+        complain!("Watching for progress for {}.", span(MAX_COMMIT_INTERVAL_MS));
+        tokio::time::sleep(Duration::from_millis(MAX_COMMIT_INTERVAL_MS.unsigned_abs())).await;
+        let mut groups = Vec::new();
+        for group in &self.groups {
+            groups.push(any_group::ask(client.clone(), group.described.group_id.clone(), group.kind).await?);
+        }
+        let mut later = Survey::take(client, groups).await?;
+        later.lags.delays_ms = self.lags.delays_ms;
+        stalls.observe(MAX_COMMIT_INTERVAL_MS, &later.groups, &later.lags);
+        Ok(Survey { stalls, ..later })
+    }
+
+    async fn with_check(client: &Client, groups: Vec<Group>, check: StallCheck) -> Result<Survey, Failure> {
+        let survey = Survey::take(client, groups).await?;
+        if check.check_stalls { survey.find_stalls(client).await } else { Ok(survey) }
+    }
+
+    /// What is wrong in the group's partitions.
+    fn problems(&self, group: &Group) -> Vec<(TopicPartition, String)> {
+        let out_of_range = |at: &TopicPartition| Some((at.clone(), self.lags.range_problem(group, at)?));
+        let mut problems = Vec::from_iter(group.committed.keys().filter_map(out_of_range));
+        let stalled = format!("stalled: records have waited for {} without progress", span(MAX_COMMIT_INTERVAL_MS));
+        problems.extend(self.stalls.of(&group.described.group_id).into_iter().map(|it| (it.at, stalled.clone())));
+        problems
+    }
+
+    /// Adds the member `problems`, if there are any.
+    fn with_problems(&self, group: &Group, mut object: Value) -> Value {
+        let describe = |(at, problem): (TopicPartition, String)| json!({ "topic": &*at.topic, "partition": at.partition, "problem": problem });
+        let problems = Vec::from_iter(self.problems(group).into_iter().map(describe));
+        if !problems.is_empty() {
+            object["problems"] = problems.into();
+        }
+        object
+    }
+
+    /// Prints the problems, and fails if a partition is stalled.
+    fn conclude(&self) -> Result<(), Failure> {
+        for group in &self.groups {
+            for (at, problem) in self.problems(group) {
+                complain!("WARN group {} in {at}: {problem}", printable(&group.described.group_id));
+            }
+        }
+        if let Some(why) = self.unscanned.values().next() {
+            complain!("WARN the lag in {} may include transaction markers: {why}", listed(self.unscanned.keys(), 5));
+        }
+        let mut stalled = self.stalls.groups_with_backlog();
+        stalled.retain(|name| !self.stalls.of(name).is_empty());
+        match stalled.is_empty() {
+            true => Ok(()),
+            false => Err(Failure::Message(format!("stalled groups: {}", printable(&listed(stalled, 10))))),
+        }
+    }
+}
+
+/// Corrects the lags, the smallest first. Returns the partitions that could not be scanned, with the reason.
+async fn scan(client: &Client, lags: &mut GroupLags) -> BTreeMap<TopicPartition, String> {
+    let deadline = Instant::now() + SCAN_TIMEOUT;
+    let mut behind = Vec::from_iter(lags.unread.iter_mut().filter(|(_, lag)| lag.has_records()));
+    behind.stable_sort_by_key(|(_, lag)| lag.records);
+    let ends = &lags.ends;
+    let scans = behind.into_iter().map(async |((at, _), lag)| {
+        let end = *ends.get(at)?;
+        let scanning = client.scan_lag(at, end - lag.records?..end);
+        let why = match tokio::time::timeout_at(deadline.into(), scanning).await {
+            Ok(Ok(scanned)) => {
+                *lag = lag.corrected(scanned, WallTime::from(SystemTime::now()));
+                return None;
+            }
+            Ok(Err(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                "recognizing them needs Read on the topic".to_owned()
+            }
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => "reading the records took too long".to_owned(),
+        };
+        Some((at.clone(), why))
+    });
+    let failures: Vec<_> = futures::stream::iter(scans).buffer_unordered(MAX_CONCURRENT_SCANS).collect().await;
+    failures.into_iter().flatten().collect_map()
+}
+
+pub(super) async fn list(client: &Client, check: StallCheck, format: Format) -> Result<(), Failure> {
+    let listings = client.list_groups(&[], &[]).await?;
+    let survey = Survey::with_check(client, any_group::ask_all(client, &listings).await, check).await?;
+    let groups = survey.groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
+    let row = |it: &GroupListing| {
+        let group = groups.get(&it.group_id);
+        let row = json!({
+            "group": it.group_id,
+            "type": Kind::of(it).name(),
+            "protocol": it.protocol_type,
+            "state": it.state,
+            "lag": group.and_then(|group| survey.lags.total(group).exact()),
+        });
+        match group {
+            Some(group) => survey.with_problems(group, row),
+            None => row,
+        }
+    };
+    format.rows(&["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG"], &Vec::from_iter(listings.iter().map(row)));
+    survey.conclude()?;
+    // Brokers list only the groups that they coordinate.
+    let topics = client.describe_topics(Some(&["__consumer_offsets"])).await?.topics;
+    if topics.values().flat_map(|topic| &topic.partitions).any(|partition| partition.leader.is_none()) {
+        let why = "groups may be missing, because a partition of __consumer_offsets is offline; see `raftsman health`";
+        return Err(Failure::Message(why.to_owned()));
+    }
+    match survey.completeness {
+        // The list of groups is complete without their lag.
+        Err(failure) if !check.check_stalls => complain!("WARN {failure}"),
+        completeness => completeness?,
+    }
+    Ok(())
+}
+
+pub(super) async fn describe(client: &Client, group: Group, check: StallCheck, format: Format) -> Result<(), Failure> {
+    let survey = Survey::with_check(client, vec![group], check).await?;
+    let sections = [
+        ("partitions", &["TOPIC", "PARTITION", "OFFSET", "END-OFFSET", "LAG", "CLIENT-IDS"][..]),
+        ("waiting", &["TOPIC", "PARTITION", "BACKOFF", "DELAYED", "BLOCKED"]),
+        ("members", &["MEMBER-ID", "CLIENT-ID", "HOST", "PARTITION-COUNT"]),
+    ];
+    for group in &survey.groups {
+        let described = survey.with_problems(group, description(group, &survey.lags));
+        format.sections(&described, &["GROUP", "TYPE", "STATE", "COORDINATOR", "LAG"], &sections);
+        if !check.check_stalls && !format.json {
+            point_out_old_records(group, &survey.lags);
+        }
+    }
+    survey.conclude()?;
+    survey.completeness
+}
+
+/// One observation cannot tell a stalled group from one that is catching up.
+fn point_out_old_records(group: &Group, lags: &GroupLags) {
+    let due = group.committed.keys().filter(|at| lags.has_due_records(group, at));
+    let mut old = Vec::from_iter(due.filter_map(|at| Some((at, lags.age_ms(group, at)?))));
+    old.retain(|(_, age_ms)| *age_ms >= MAX_COMMIT_INTERVAL_MS);
+    if !old.is_empty() {
+        let old = listed(old.iter().map(|(at, age_ms)| format!("{at} ({})", span(*age_ms))), 5);
+        complain!("Old records are unread in {old}. Add --check-stalls to see whether the group makes progress.");
+    }
+}
+
+fn description(group: &Group, lags: &GroupLags) -> Value {
+    let mut readers: BTreeMap<&TopicPartition, Vec<&str>> = BTreeMap::new();
+    readers.extend(group.partitions().into_iter().map(|at| (at, Vec::new())));
+    for member in &group.described.members {
+        for at in &member.assignment {
+            readers.entry(at).or_default().push(&member.client_id);
+        }
+    }
+    let partitions = readers.iter().map(|(&at, clients)| {
+        json!({
+            "topic": &*at.topic,
+            "partition": at.partition,
+            "offset": group.committed.get(at).map(|committed| committed.offset),
+            "end_offset": lags.ends.get(at),
+            "lag": lags.lag(group, at).exact(),
+            "time_lag_ms": lags.age_ms(group, at),
+            "client_ids": clients,
+        })
+    });
+    let member = |it: &GroupMember| {
+        json!({
+            "member_id": it.member_id,
+            "client_id": it.client_id,
+            "host": it.host,
+            "partition_count": it.assignment.len(),
+        })
+    };
+    json!({
+        "group": group.described.group_id,
+        "type": group.kind.name(),
+        "state": group.described.state,
+        "coordinator": group.described.coordinator,
+        "lag": lags.total(group).exact(),
+        "partitions": partitions.collect::<Value>(),
+        "members": group.described.members.iter().map(member).collect::<Value>(),
+        "waiting": group.waiting.iter().map(|(at, records)| waiting(at, *records)).collect::<Value>(),
+    })
+}
+
+/// The records that a share group cannot receive yet.
+fn waiting(at: &TopicPartition, records: Option<WaitingRecords>) -> Value {
+    json!({
+        "topic": &*at.topic,
+        "partition": at.partition,
+        "backoff": records.map(|it| it.backoff),
+        "delayed": records.map(|it| it.delayed),
+        "blocked": records.map(|it| it.blocked),
+    })
+}
