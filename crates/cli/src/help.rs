@@ -25,7 +25,7 @@ const EXAMPLES: &str = r#"Examples:
   raftsman consume orders --group billing -n 1
   raftsman groups reset billing --to start
 
-Raftsman's commands connect to --bootstrap-server, else KAFKA_BOOTSTRAP_SERVERS,
+Raftsman's commands connect to -b HOST:PORT, else KAFKA_BOOTSTRAP_SERVERS,
 else the selected profile, else 127.0.0.1:9092."#;
 
 /// What people know from other tools, and the command for it.

@@ -85,7 +85,6 @@ const REWRITTEN: &[(&str, &str, &str)] = &[
     ("kafka-transactions", "-v", "--version"),
     ("kafka-cluster", "--config", "--command-config"),
     ("kafka-cluster", "-c", "--command-config"),
-    ("kafka-cluster", "-b", "--bootstrap-server"),
     ("kafka-cluster", "-C", "--bootstrap-controller"),
 ];
 

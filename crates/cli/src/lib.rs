@@ -7,6 +7,7 @@ mod arguments;
 mod balance;
 mod cluster;
 mod demo;
+mod extra_words;
 mod health;
 mod help;
 mod invocation;
@@ -48,7 +49,14 @@ pub fn main() -> ExitCode {
 }
 
 fn start(words: &[OsString]) -> ExitCode {
-    let matches = help::with_overview(Arguments::command()).try_get_matches_from(words);
+    let matches = help::with_overview(extra_words::allow(Arguments::command())).try_get_matches_from(words);
+    match matches.as_ref().map_or(Ok(None), extra_words::check) {
+        Ok(warning) => warning.iter().for_each(|warning| complain!("{warning}")),
+        Err(failure) => {
+            complain!("{failure}");
+            return ExitCode::FAILURE;
+        }
+    }
     let arguments = match matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches)) {
         Ok(arguments) => arguments,
         Err(error) => return invocation::reject(&error, words),

@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 use raftsman_client::{Client, ClientError, ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::reassign_partitions::plan::Plan as Assignment;
-use raftsman_tools::reassign_partitions::throttle::{FOLLOWERS, LEADERS, RATES, throttled_replicas};
+use raftsman_tools::reassign_partitions::throttle::{
+    FOLLOWERS, LEADERS, RATES, delete_on_broker, is_down, throttled_replicas,
+};
 use raftsman_types::ErrorCode;
 
 /// How often the cluster is asked which moves are over.
@@ -76,14 +78,17 @@ pub async fn remove(client: &Client) -> Result<bool, Failure> {
         let resource = of(ResourceKind::Broker, &id.to_string());
         let entries = match client.describe_configs(&resource).await {
             Ok(entries) => entries,
-            // It has gone since. Its limits go when it is asked again.
-            Err(ClientError::Connection { .. } | ClientError::Unreachable { .. } | ClientError::WrongNode { .. }) => {
+            Err(error) if is_down(&error) => {
+                delete_on_broker(client, *id, &RATES).await?;
                 continue;
             }
             Err(error) => return Err(error.into()),
         };
         let limited = |entry: &&ConfigEntry| entry.source == ConfigSource::BROKER && RATES.contains(&&*entry.name);
-        found |= delete(client, &resource, entries.iter().filter(limited)).await?;
+        match delete(client, &resource, entries.iter().filter(limited)).await {
+            Err(Failure::Client(error)) if is_down(&error) => delete_on_broker(client, *id, &RATES).await?,
+            deleted => found |= deleted?,
+        }
     }
     let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
     for (topic, entries) in settings_of(client, &names).await? {

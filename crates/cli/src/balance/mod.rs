@@ -21,14 +21,22 @@ pub use arguments::BalanceArguments;
 
 use arguments::Action;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::output::say;
+use raftsman_tools::output::{complain, say};
 use raftsman_tools::reassign_partitions::plan::to_json;
 use survey::ClusterSnapshot;
 
 /// Runs the command.
 pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
-    let connection = arguments.target.resolve_ignoring_file_address()?;
+    let candidates = arguments.target.resolve_on_node()?;
+    if let Some(ambiguity) = candidates.ambiguity() {
+        if matches!(action, Action::Execute | Action::Cancel) {
+            let remedy = "Nothing was changed. Name the cluster with --bootstrap-server";
+            return Err(Failure::Message(format!("{ambiguity}. {remedy}.")));
+        }
+        complain!("WARN {ambiguity}. This plan is for the latter.");
+    }
+    let connection = candidates.chosen;
     connection.run("raftsman-balance", async |client| match action {
         Action::Cancel => execute::cancel(&client, connection.bootstrap_server()?).await,
         Action::Execute => execute::execute(&client, arguments, connection.bootstrap_server()?).await,

@@ -1,18 +1,22 @@
 //! `raftsman health`: checks cluster health.
 
+mod output;
+
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
 use futures::future::select_ok;
-use raftsman_client::{Client, ClientError};
+use raftsman_client::{Client, ClientError, ClusterDescription};
 use raftsman_health::{CLIENT_ID, Check, Report, View, with_timeout};
-use raftsman_tools::addressing::{ClusterArguments, DEFAULT_SERVER};
+use raftsman_tools::addressing::{Candidates, ClusterArguments, DEFAULT_SERVER};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{ConnectionArguments, block_on, connect_within};
-use raftsman_tools::output::say;
+use raftsman_tools::output::{complain, say};
 use tokio::time::{Instant, timeout_at};
+
+use output::Checked;
 
 /// `raftsman health`.
 #[derive(Debug, Args)]
@@ -30,12 +34,39 @@ pub struct HealthArguments {
     /// of the cluster, or if brokers advertise the same loopback address on any listener.
     #[arg(long, conflicts_with = "server_only")]
     pub strict: bool,
+    /// Print the result as one JSON object.
+    #[arg(long)]
+    json: bool,
 }
 
 /// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
+    let candidates = arguments.candidates()?;
+    let check_at = |connection: &ConnectionArguments| {
+        let result = check(arguments, connection);
+        let is_well = |report: &Report| if arguments.server_only { report.has_controller } else { report.is_well() };
+        let is_well = result.as_ref().is_ok_and(|(report, _)| is_well(report));
+        Checked { servers: connection.bootstrap_server.clone().unwrap_or_default(), is_well, result }
+    };
+    let (chosen, local) = (check_at(&candidates.chosen), candidates.local.as_ref().map(check_at));
+    let is_well = chosen.is_well && local.as_ref().is_none_or(|local| local.is_well);
+    if let Some(ambiguity) = candidates.ambiguity() {
+        complain!("WARN {ambiguity}, so both were checked. --bootstrap-server selects one.");
+    }
+    let lines = match &local {
+        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
+        Some(local) => output::lines_of_both(&chosen, local),
+        None => chosen.result.map(|(report, cluster)| report.lines(&cluster))?,
+    };
+    lines.iter().for_each(|line| say!("{line}"));
+    Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+fn check(
+    arguments: &HealthArguments,
+    connection: &ConnectionArguments,
+) -> Result<(Report, ClusterDescription), Failure> {
     let timeout = Duration::from_millis(arguments.timeout_ms);
-    let connection = arguments.connection()?;
     let servers = connection.bootstrap_server()?;
     let properties = connection.properties()?;
     let options = with_timeout(properties.client_options(CLIENT_ID)?, timeout);
@@ -68,20 +99,18 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
                 other => other.into(),
             })?,
         };
-        report.lines(&view.cluster).iter().for_each(|line| say!("{line}"));
-        let is_well = if arguments.server_only { report.has_controller } else { report.is_well() };
-        Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        Ok((report, view.cluster))
     })
 }
 
 impl HealthArguments {
     /// A container's health check is about its own node, whatever cluster the environment names.
-    fn connection(&self) -> Result<ConnectionArguments, Failure> {
+    fn candidates(&self) -> Result<Candidates, Failure> {
         let mut target = self.target.clone();
         if self.server_only && target.profile.is_none() && !target.connection.has_address() {
             target.connection.bootstrap_server = Some(DEFAULT_SERVER.to_owned());
         }
-        target.resolve_ignoring_file_address()
+        target.resolve_on_node()
     }
 
     fn timed_out(&self) -> Failure {

@@ -32,7 +32,7 @@ pub struct RegistryArguments {
     #[arg(long, global = true, value_name = "KEY=VALUE", value_parser = key_value)]
     command_property: Vec<(String, String)>,
     /// Use the registry that these brokers serve.
-    #[arg(long, global = true, value_name = "HOST:PORT", value_parser = servers)]
+    #[arg(short, long, global = true, value_name = "HOST:PORT", value_parser = servers)]
     bootstrap_server: Option<String>,
     /// Use the registry of a saved cluster; see `raftsman profile`.
     #[arg(long, global = true, value_name = "NAME")]

@@ -1,7 +1,8 @@
 //! Which cluster and schema registry Raftsman's own commands use.
 //!
-//! Reading order: [`ClusterArguments`] (the order of precedence), [`profiles`], then `registry`.
+//! Reading order: [`ClusterArguments`] (the order of precedence), [`profiles`], then `registry` and `local_node`.
 
+mod local_node;
 pub mod profiles;
 mod registry;
 
@@ -12,6 +13,7 @@ use crate::failure::Failure;
 use crate::kafka::{
     ClientProperties, ConnectionArguments, SERVERS_VARIABLE, connect_within, servers, servers_in, variable,
 };
+pub use local_node::Candidates;
 use profiles::Profiles;
 
 pub const DEFAULT_SERVER: &str = "127.0.0.1:9092";
@@ -57,16 +59,6 @@ impl ClusterArguments {
     /// Chooses the cluster, and connects to nothing.
     pub fn resolve(&self) -> Result<Target, Failure> {
         self.resolve_in(&variable)
-    }
-
-    /// For `health` and `balance`, which scripts run on a node with a `--command-config` file whose
-    /// addresses are meant for other machines.
-    pub fn resolve_ignoring_file_address(&self) -> Result<ConnectionArguments, Failure> {
-        let Target { mut connection, origin, .. } = self.resolve()?;
-        if origin == Origin::File {
-            connection.bootstrap_server = Some(DEFAULT_SERVER.to_owned());
-        }
-        Ok(connection)
     }
 
     /// The credentials of a profile go to another address only if flags name both.
@@ -160,6 +152,7 @@ mod tests {
         for (flags, set, expected) in [
             ("", &[][..], "a:1 a -"),
             ("", &[(PROFILE_VARIABLE, "b")], "b:1 b -"),
+            ("", &[(PROFILE_VARIABLE, &file["--command-config ".len()..])], "b:1 b -"),
             ("", &both[1..], "a:1 a -"),
             ("", &both, "v:1 - url"),
             ("--bootstrap-server f:1", &both, "f:1 - -"),
@@ -168,6 +161,7 @@ mod tests {
             ("--profile b --bootstrap-server f:1", &[], "f:1 b -"),
             (&file, &both, "b:1 b -"),
             ("--profile c", &[], "there is no profile c"),
+            ("-b f:1", &[], "f:1 - -"),
             ("--profile ../a", &[], "a profile name"),
             ("", &[(SERVERS_VARIABLE, "kafka")], "KAFKA_BOOTSTRAP_SERVERS: \"kafka\" has no port"),
         ] {

@@ -63,7 +63,7 @@ enum Action {
 struct Create {
     name: String,
     /// Brokers, as a comma-separated list of host:port.
-    #[arg(long, value_name = "HOST:PORT", value_parser = servers)]
+    #[arg(short, long, value_name = "HOST:PORT", value_parser = servers)]
     bootstrap_server: Option<String>,
     /// URLs of the schema registry, or none. By default, commands ask the brokers for the registry.
     #[arg(long, value_name = "URL")]
@@ -121,9 +121,10 @@ impl Profiles {
         self.selected_by_variable.clone().map_or_else(|| self.saved_selection(), |name| Ok(Some(name)))
     }
 
-    /// Takes from a profile what the flags have left open.
+    /// Takes from a profile what the flags have left open. An absolute path names a properties file directly, for
+    /// containers without a home directory.
     pub fn apply(&self, name: &str, connection: &mut ConnectionArguments) -> Result<(), Failure> {
-        let path = self.existing(name)?;
+        let path = if Path::new(name).is_absolute() { name.into() } else { self.existing(name)? };
         if !connection.has_address() {
             let text = Properties::new(read_values(Some(&path), &[])?).resolved(SERVERS)?.unwrap_or_default();
             connection.bootstrap_server = Some(servers_in(&format!("{SERVERS} in {}", path.display()), &text)?);

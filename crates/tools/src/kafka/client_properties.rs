@@ -56,7 +56,8 @@ impl ClientProperties {
         let (unread, mut values): (BTreeMap<_, _>, _) = values.into_iter().partition(is_unread);
         resolve_placeholders(&mut values).map_err(Failure::Usage)?;
         values.extend(unread);
-        let properties = ClientProperties { values: Properties::new(values) };
+        let mut properties = ClientProperties { values: Properties::new(values) };
+        properties.hide_stray_lines(flags);
         properties.security()?;
         Ok(properties)
     }
@@ -105,6 +106,15 @@ mod tests {
         let flags = [("client.id".to_owned(), "flag".to_owned())];
         let options = ClientProperties::read(Some(&path), &flags).unwrap().client_options("x").unwrap();
         assert_eq!((options.client_id.as_str(), options.request_timeout.as_millis()), ("flag", 5));
+    }
+
+    #[test]
+    fn a_password_on_its_own_line_is_not_named_as_unused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "hunter2\nc2VjcmV0==\ncorrect horse\nmy.secret\nA.b=c\nlinger.ms=5\nacks=1").unwrap();
+        let properties = ClientProperties::read(Some(file.path()), &[("typed".to_owned(), String::new())]).unwrap();
+        let hidden = "5 lines of the file that may be secret; each line needs KEY=VALUE";
+        assert_eq!(properties.unused(), ["acks", "linger.ms", "typed", hidden]);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 #[derive(Debug, Clone, Default, Args)]
 pub struct ConnectionArguments {
     /// Brokers to connect to, as a comma-separated list of host:port.
-    #[arg(long, value_name = "HOST:PORT", value_parser = servers, global = true)]
+    #[arg(short, long, value_name = "HOST:PORT", value_parser = servers, global = true)]
     pub bootstrap_server: Option<String>,
     /// Client properties file, for example with TLS and authentication settings.
     #[arg(long, value_name = "FILE", global = true)]

@@ -12,7 +12,7 @@ use raftsman_settings::syntax::{properties, similar};
 use raftsman_types::CollectMap;
 
 use crate::failure::Failure;
-use crate::output::complain;
+use crate::output::{complain, count};
 
 /// Properties that remember which keys the tool has asked for. A tool asks only for keys that it
 /// obeys, and then calls [`warn_of_unused`](Properties::warn_of_unused).
@@ -20,6 +20,8 @@ use crate::output::complain;
 pub struct Properties {
     values: BTreeMap<String, String>,
     asked: RefCell<BTreeSet<String>>,
+    /// Keys that warnings do not show.
+    stray: BTreeSet<String>,
 }
 
 /// Reads a file, if one is named, and the flags over it.
@@ -63,7 +65,21 @@ pub fn class_name(class: &str) -> &str {
 
 impl Properties {
     pub fn new(values: BTreeMap<String, String>) -> Properties {
-        Properties { values, asked: RefCell::default() }
+        Properties { values, asked: RefCell::default(), stray: BTreeSet::new() }
+    }
+
+    /// For a file with credentials. A password on a line of its own is parsed as a key, so warnings show only keys
+    /// that look like Kafka's or that `flags` have.
+    pub fn hide_stray_lines(&mut self, flags: &[(String, String)]) {
+        let is_property = |key: &str, value: &str| {
+            let is_word = |word: &str| {
+                word.starts_with(|c: char| c.is_ascii_lowercase()) && word.chars().all(char::is_alphanumeric)
+            };
+            let is_dotted = key.contains('.') && key.split(['.', '_']).all(is_word) && !value.is_empty();
+            is_dotted || ["acks", "retries", "debug"].contains(&key) || flags.iter().any(|(flag, _)| flag == key)
+        };
+        self.stray =
+            self.values.iter().filter(|(key, value)| !is_property(key, value)).map(|it| it.0.clone()).collect();
     }
 
     #[cfg(test)]
@@ -162,7 +178,11 @@ impl Properties {
             Some(meant) if !self.values.contains_key(meant) => format!("{key} (did you mean {meant}?)"),
             _ => key.clone(),
         };
-        unused.map(with_tip).collect()
+        let (stray, named): (Vec<_>, Vec<_>) = unused.partition(|key| self.stray.contains(*key));
+        let lines = count(stray.len(), "line");
+        let hidden =
+            (!stray.is_empty()).then(|| format!("{lines} of the file that may be secret; each line needs KEY=VALUE"));
+        named.into_iter().map(with_tip).chain(hidden).collect()
     }
 
     /// Names the unused keys in one line. Kafka's tools accept them, so they are no error. `of` is

@@ -103,7 +103,20 @@ fn status(replica: &(TopicPartition, i32), wanted: &str, place: &ReplicaDirector
 
 /// Ends the moves: the replicas stay where they are.
 pub async fn cancel(client: &Client, directories: &Directories) -> Result<(), Failure> {
-    let moving = places(client, directories).await?.into_iter().filter(|(_, place)| place.future.is_some());
+    let mut found = BTreeMap::new();
+    for broker in BTreeSet::from_iter(directories.keys().map(|(_, broker)| *broker)) {
+        let mut of_broker = directories.clone();
+        of_broker.retain(|(_, id), _| *id == broker);
+        match places(client, &of_broker).await {
+            Err(Failure::Client(error)) if super::throttle::is_down(&error) => {
+                crate::output::complain!(
+                    "WARN broker {broker} is down, so moves between its log directories are not cancelled"
+                );
+            }
+            places => found.extend(places?),
+        }
+    }
+    let moving = found.into_iter().filter(|(_, place)| place.future.is_some());
     let back: Directories = moving.filter_map(|(replica, place)| Some((replica, place.current?))).collect_map();
     if back.is_empty() {
         say!("None of the specified partition moves are active.");

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
+use raftsman_client::{Client, ClientError, ConfigChange, ConfigResource, ResourceKind};
 use raftsman_settings::{node, topic};
 use raftsman_types::plural;
 
 use super::plan::{Directories, Plan};
 use crate::failure::Failure;
-use crate::output::say;
+use crate::output::{complain, say};
 
 pub const RATES: [&str; 2] =
     [node::LEADER_REPLICATION_THROTTLED_RATE.name(), node::FOLLOWER_REPLICATION_THROTTLED_RATE.name()];
@@ -64,18 +64,38 @@ pub fn throttled_replicas<'a>(plan: &'a Plan, current: &Plan) -> BTreeMap<&'a st
     topics
 }
 
+/// Whether a request for a broker's settings has failed because the broker is down.
+pub fn is_down(error: &ClientError) -> bool {
+    matches!(error, ClientError::Connection { .. } | ClientError::Unreachable { .. } | ClientError::WrongNode { .. })
+}
+
+/// Removes a broker's limits. A broker that is down is often the reason for a cancellation, and is no failure.
+pub async fn delete_on_broker(client: &Client, id: i32, limits: &[&str]) -> Result<(), ClientError> {
+    let broker = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
+    let changes = Vec::from_iter(limits.iter().map(|name| ConfigChange::Delete((*name).to_owned())));
+    match client.alter_configs(&broker, &changes).await {
+        Err(error) if is_down(&error) => {
+            if let Err(error) = client.alter_configs_through(None, &broker, &changes).await {
+                complain!(
+                    "WARN broker {id} is down and keeps its throttles; repeat the command when it is back: {error}"
+                );
+            }
+            Ok(())
+        }
+        done => done,
+    }
+}
+
 /// Removes all limits.
 pub async fn clear(client: &Client, plan: &Plan) -> Result<(), Failure> {
     let mut brokers: BTreeSet<i32> = client.describe_topics(Some(&[])).await?.brokers.into_keys().collect();
-    let live = brokers.clone();
     brokers.extend(plan.values().flatten());
     let topics: BTreeSet<&str> = plan.keys().map(|at| &*at.topic).collect();
     let ids: Vec<String> = brokers.iter().map(ToString::to_string).collect();
     let deleted = |name: &str| ConfigChange::Delete(name.to_owned());
     say!("Clearing broker-level throttles on broker{} {}", plural(brokers.len()), ids.join(","));
-    for id in live {
-        let changes = [deleted(RATES[0]), deleted(RATES[1]), deleted(DIRECTORIES)];
-        client.alter_configs(&ConfigResource { kind: ResourceKind::Broker, name: id.to_string() }, &changes).await?;
+    for id in brokers {
+        delete_on_broker(client, id, &[RATES[0], RATES[1], DIRECTORIES]).await?;
     }
     let names: Vec<&str> = topics.iter().copied().collect();
     say!("Clearing topic-level throttles on topic{} {}", plural(topics.len()), names.join(","));

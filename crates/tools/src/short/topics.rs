@@ -38,6 +38,9 @@ pub enum Action {
     Delete {
         #[arg(required = true, value_name = "TOPIC")]
         topics: Vec<String>,
+        /// Also delete internal topics, and with them all committed offsets, transactions or schemas.
+        #[arg(long)]
+        force: bool,
         /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
@@ -89,9 +92,15 @@ pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failu
             Action::Create(arguments) => create(client, arguments, format).await,
             Action::Describe { topic, all } => describe(client, topic, *all, format).await,
             Action::Alter(arguments) => alter(client, arguments, servers, format).await,
-            Action::Delete { topics, yes } => {
+            Action::Delete { topics, force, yes } => {
                 for topic in topics {
-                    find_topic(client, topic).await?;
+                    if is_internal(topic, &find_topic(client, topic).await?) && !force {
+                        return Err(Failure::Message(format!(
+                            "{topic} is an internal topic, in which the cluster keeps its own state, so nothing was \
+                             deleted. To remove a group or a subject, use `raftsman groups delete` or the schema \
+                             registry. --force deletes the topic anyway"
+                        )));
+                    }
                 }
                 confirm(*yes, &format!("Delete {} with all records from {servers}", topics.join(", ")))?;
                 for topic in topics {
@@ -102,6 +111,11 @@ pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failu
             }
         }
     })
+}
+
+/// Kafka's protocol does not mark the registry's topic.
+fn is_internal(name: &str, topic: &TopicMetadata) -> bool {
+    topic.is_internal || name == raftsman_schemas::registry::TOPIC
 }
 
 fn summary(name: &str, topic: &TopicMetadata) -> Value {
@@ -117,7 +131,7 @@ fn summary(name: &str, topic: &TopicMetadata) -> Value {
 
 async fn list(client: &Client, shows_all: bool, format: Format) -> Result<(), Failure> {
     let mut topics = client.describe_topics(None).await?.topics;
-    topics.retain(|name, topic| shows_all || !(topic.is_internal || &**name == raftsman_schemas::registry::TOPIC));
+    topics.retain(|name, topic| shows_all || !is_internal(name, topic));
     format.rows(&SUMMARY, &Vec::from_iter(topics.iter().map(|(name, topic)| summary(name, topic))));
     Ok(())
 }

@@ -1,0 +1,130 @@
+//! What an operator sees in lag, logs and health checks.
+
+use std::process::Command;
+
+use raftsman_client::{ProducerRecord, TransactionOptions, TransactionalProducer};
+use raftsman_testkit::{
+    ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, http, raftsman_binary, require, wait_until,
+};
+use raftsman_types::TopicPartition;
+use serde_json::{Value, json};
+
+/// Offsets 0-1 and 3-5 are committed records, 7-10 are aborted, and 2, 6 and 11 are markers.
+fn write_transactions(cluster: &ProcessCluster) {
+    let written = cluster.tools().ask(async |client| {
+        let options = TransactionOptions { transactional_id: "shop".to_owned(), ..TransactionOptions::default() };
+        let mut producer = TransactionalProducer::start(client.clone(), options).await?;
+        for records in [2, 3, 4] {
+            let mut transaction = producer.begin().await?;
+            for _ in 0..records {
+                transaction.send(ProducerRecord { topic: "orders".into(), ..ProducerRecord::default() }).await?.await?;
+            }
+            if records == 4 { transaction.abort().await? } else { transaction.commit().await? }
+        }
+        Ok(())
+    });
+    written.expect("the transactions end");
+}
+
+#[test]
+fn commands_console_and_metrics_agree_on_lag_and_the_log_has_the_changes() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let [console, metrics] = ["console.listener", "health.listener"].map(|key| {
+        let address = cluster.node(1).free_address();
+        cluster.node(1).set(key, &address.to_string());
+        address
+    });
+    cluster.start_nodes();
+    let (tools, at) = (cluster.tools(), TopicPartition { topic: "orders".into(), partition: 0 });
+    tools.create_topic("orders", 1, 1);
+    write_transactions(&cluster);
+    let check = |offset: i64, lag: Value, problem: Value| {
+        let offsets = [(at.clone(), offset)].into();
+        let commit = || tools.ask(async |client| client.alter_offsets("billing", &offsets).await).is_ok();
+        wait_until("the offset to be committed", WAIT_TIMEOUT, commit);
+        let expected = json!([[lag, problem], [lag, problem], [lag, !problem.is_null(), lag == 0]]);
+        wait_until(&format!("offset {offset} to have {expected}"), WAIT_TIMEOUT, || {
+            let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap_or_default();
+            let listed = parse(&tools.run("groups", &["list", "--json"]).unwrap_or_default());
+            let request =
+                http::Request { headers: "X-Raftsman-Console: 1", ..http::Request::get("/api/group?name=billing") };
+            let (shown, page) = (parse(&request.send(console).body), http::get(metrics, "/metrics"));
+            let metric = |name: &str| {
+                let line = page.lines().find(|line| line.starts_with(&format!("{name}{{")));
+                parse(line.and_then(|line| line.rsplit(' ').next()).unwrap_or_default())
+            };
+            let is_out_of_range = metric("raftsman_consumergroup_offset_out_of_range") == 1;
+            expected
+                == json!([
+                    [listed[0]["lag"], listed[0]["problems"][0]["problem"]],
+                    [shown["lag"], shown["partitions"][0]["rangeProblem"]],
+                    [
+                        metric("kafka_consumergroup_lag"),
+                        is_out_of_range,
+                        metric("kafka_consumergroup_lag_seconds") == 0
+                    ],
+                ])
+        });
+    };
+    check(0, json!(5), Value::Null);
+    check(6, json!(0), Value::Null);
+    check(13, Value::Null, json!("offset 13 is out of range: it is beyond the end of the log"));
+    let deleted = tools.ask(async |client| Ok(client.delete_records(&[(at.clone(), 4)].into()).await));
+    assert!(deleted.expect("the broker responds")[&at].is_ok());
+    check(1, json!(2), json!("offset 1 is out of range: up to 3 unread records were deleted"));
+
+    let rejection = tools.run("topics", &["delete", "orders", "__consumer_offsets"]).expect_err("it is internal");
+    assert!(rejection.contains("nothing was deleted"), "{rejection}");
+    tools.run("topics", &["alter", "orders", "-c", "retention.ms=9999999"]).expect("the topic is still there");
+    tools.run("groups", &["reset", "billing", "--to", "end"]).expect("the group has no members");
+    for change in ["set retention.ms=9999999", "deleted records of topic orders", "reset offsets of group billing"] {
+        cluster.node(1).wait_for_line(&["audit: changed", "User:ANONYMOUS", change]);
+    }
+}
+
+#[test]
+fn a_reassignment_to_a_broker_that_has_died_is_cancelled_with_its_throttles() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
+    let tools = cluster.tools();
+    tools.run("kafka-topics", &["--create", "--topic", "t", "--replica-assignment", "1"]).expect("the topic is new");
+    let plan = cluster.node(1).directory().join("plan.json").display().to_string();
+    std::fs::write(&plan, r#"{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[3]}]}"#)
+        .expect("a file");
+    let reassign = |flags: &[&str]| {
+        tools.run("kafka-reassign-partitions", &[flags, &["--reassignment-json-file", &plan]].concat())
+    };
+    wait_until("the move to start", WAIT_TIMEOUT, || {
+        reassign(&["--execute", "--additional", "--throttle", "1"]).is_ok()
+    });
+    let is_throttled = || {
+        let settings = tools.run("kafka-configs", &["--describe", "--broker", "3"]);
+        settings.ok().map(|settings| settings.contains("throttled.rate"))
+    };
+    wait_until("the throttle", WAIT_TIMEOUT, || is_throttled() == Some(true));
+    cluster.node(3).kill();
+    reassign(&["--cancel"]).expect("a dead target is no failure");
+    cluster.node(3).start();
+    wait_until("the throttle to be gone", WAIT_TIMEOUT, || is_throttled() == Some(false));
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn health_checks_both_the_local_cluster_and_that_of_the_environment() {
+    require(&[Need::Namespaces]);
+    let inner = r#"
+        local_cluster=$KAFKA_BOOTSTRAP_SERVERS
+        KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" health --json --timeout-ms 60000
+        ! KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" balance --execute 2>&1 || exit 1
+        KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" balance --execute -b $local_cluster"#;
+    let outer = r#""$0" health --timeout-ms 60000 && OTHER=$KAFKA_BOOTSTRAP_SERVERS \
+        "$0" cluster --temporary --nodes 1 --base-port 9092 -- sh -ec "$INNER" "$0""#;
+    let script = r#"ip link set lo up; "$0" cluster --temporary --nodes 1 -- sh -ec "$OUTER" "$0""#;
+    let mut shell = Command::new("unshare");
+    shell.args(["--map-root-user", "--net", "sh", "-ec", script]).arg(raftsman_binary());
+    let output = shell.env("INNER", inner).env("OUTER", outer).output().expect("a shell can be started");
+    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(output.status.success() && printed.contains("Nothing was changed"), "{printed}{errors}");
+    let both: Value = printed.lines().find_map(|line| serde_json::from_str(line).ok()).expect("there is JSON");
+    assert_eq!(both["local_cluster"]["bootstrap_servers"], "127.0.0.1:9092");
+    assert_ne!(both["local_cluster"]["cluster_id"], both["cluster_id"]);
+}
