@@ -23,6 +23,9 @@ x-node: &node
   <<: *image
   restart: unless-stopped
   stop_grace_period: 30s
+  environment:
+    # Commands such as `docker compose exec node1 raftsman topics list` run as the administrator.
+    RAFTSMAN_PROFILE: /secure/admin.properties
   depends_on:
     secure:
       condition: service_completed_successfully

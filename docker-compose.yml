@@ -36,6 +36,8 @@ x-settings: &settings
   KAFKA_HEALTH_LISTENER: ":8080"
   KAFKA_SCHEMA_REGISTRY_LISTENER: ${REGISTRY_LISTENER:-0.0.0.0:8081}
   KAFKA_HTTP_PROXY_LISTENER: ":8082"
+  # For commands in the containers, such as `docker compose exec node1 raftsman topics list`.
+  KAFKA_BOOTSTRAP_SERVERS: node1:19092,node2:19092,node3:19092
 
 services:
   node1:

@@ -51,7 +51,6 @@ fn require_docker() {
 fn run_clusters(checkout: &Checkout) {
     up(checkout, "docker compose");
     follow_the_readme(checkout);
-    checkout.run("docker compose start");
     librdkafka_loses_nothing(checkout);
     check_logs(checkout, "docker compose");
     checkout.run("docker compose down --timeout 1");
@@ -98,13 +97,17 @@ fn follow_the_readme(checkout: &Checkout) {
     assert!(commands[0] == UP && commands.len() > 5, "{commands:?}");
     let printed = checkout.run(&format!("set -eo pipefail\n{}", commands[1..].join("\n")));
     assert!(printed.lines().any(|line| line == "hello"), "{printed}");
-    assert!(printed.contains("ReplicationFactor: 3") && printed.contains("Replicas: 2,"), "{printed}");
-    assert!(printed.contains("Leader: 1") || printed.contains("Leader: 3"), "{printed}");
+    // The rows of partitions begin with the partition and its leader.
+    let rows = printed.lines().skip_while(|line| !line.starts_with("PARTITION ")).skip(1).take(3);
+    let leaders = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().nth(1)));
+    assert!(leaders.len() == 3 && leaders.iter().all(|leader| ["1", "3"].contains(leader)), "{printed}");
+    let logs = checkout.run("docker compose logs --no-color node1");
+    assert!(!logs.to_lowercase().replace('_', ".").contains("bootstrap.servers"), "{logs}");
 }
 
 fn librdkafka_loses_nothing(checkout: &Checkout) {
     let (tools, topic) = (Tools::at(BOOTSTRAP), "invoices");
-    tools.wait_until_in_sync("orders", 3);
+    tools.wait_until_in_sync("greetings", 3);
     let mut producer = python("confluent_produce.py");
     producer.args([BOOTSTRAP, topic, &RECORDS.to_string()]);
     let history = ProducerThroughAKill::start(producer).run(|| {
@@ -153,6 +156,12 @@ fn the_closed_cluster_serves_only_its_administrator(checkout: &Checkout) {
     let file = checkout.path().join("admin.properties").display().to_string();
     let create = ["--create", "--topic", "secrets", "--replication-factor", "3", "--command-config", &file];
     Tools::at(BOOTSTRAP).run("kafka-topics", &create).expect("the administrator may");
+    let raftsman = format!("{compose} exec -T node2 raftsman");
+    let printed = checkout.run(&format!(
+        "set -e; {raftsman} topics create notes -r 3; echo hello | {raftsman} produce notes
+        {raftsman} consume notes --group readers -n 1 --values; {raftsman} groups list"
+    ));
+    assert!(printed.contains("\nhello\n") && printed.contains("readers"), "{printed}");
     let rejection = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("no TLS");
     assert!(rejection.to_string().contains("TLS"), "{rejection}");
     check_logs(checkout, compose);

@@ -3,8 +3,9 @@
 //! another popular one. In its name `_` means `.`, `__` means `_` and `___` means `-`.
 
 /// Variables with the prefix `KAFKA_` that are not settings of a node. They belong to the JVM, to
-/// Kafka's start scripts and to container images.
+/// Kafka's start scripts, to container images and to the commands that run beside a node.
 const NOT_SETTINGS: &[&str] = &[
+    "KAFKA_BOOTSTRAP_SERVERS",
     "KAFKA_HEAP_OPTS",
     "KAFKA_OPTS",
     "KAFKA_JVM_PERFORMANCE_OPTS",
