@@ -7,7 +7,7 @@ pub(super) fn run(data: &[u8]) {
     let (typed, value) = (String::from_utf8_lossy(parts.next().unwrap_or_default()), parts.next().unwrap_or_default());
     let json = connect::decode(value).unwrap_or_else(|| String::from_utf8_lossy(value).into_owned());
     drop((connect::encode(value, &typed), FieldPath::parse_list(&typed)));
-    if let Ok(filter) = FieldFilter::parse(&typed) {
+    if let Ok(filter) = FieldFilter::parse(&typed, 1_700_000_000_000) {
         filter.matches(&|path, visit| path.select(&json, visit));
     }
     if let Some(format) = Primitive::guess(value) {
@@ -23,6 +23,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         r#"sum >= 1.5e1 or at < 2024-05-01T10:00+02:00 and a[0]."b" contains 'ä'"#,
         r#"{"at":"2024-05-01 10:00:00.5","sum":-12.50}"#,
         "$key.id, a.b",
+        "at > -1h30m or at <= '2 days ago' or at = @1700000000.5",
     ];
     typed
         .iter()

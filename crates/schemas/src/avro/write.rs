@@ -34,7 +34,7 @@ pub(super) fn encode_either(model: &Model, value: &Json, json_bytes: usize) -> R
     };
     let readable = || encode(model, value, json_bytes, Notation::Readable);
     match write(model, value, json_bytes, Notation::Standard) {
-        Err(_) | Ok((_, Decimals { has_invalid: true, .. })) => readable(),
+        Err(_) | Ok((_, Decimals { are_numbers: true, .. })) => readable(),
         Ok((_, Decimals { like_an_amount: Some(text), .. })) => Err(ambiguous(&format!(
             "the decimal {text} is ambiguous: a short string can be a typed amount or the decimal's bytes. Send a \
              JSON number without quotes, or"
@@ -68,14 +68,14 @@ fn write(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> 
 struct Decimals {
     /// The first one that a person may have typed, quoted.
     like_an_amount: Option<String>,
-    /// Whether one is no value of its type, for example because it exceeds the precision.
-    has_invalid: bool,
+    /// Whether one has the digits of its scale, as `"12.50"` has, or is no value of its type when taken as bytes.
+    are_numbers: bool,
 }
 
 impl Decimals {
     fn note(&mut self, logical: Logical, text: &str) {
         let Ok(bytes) = latin1(text) else { return };
-        self.has_invalid |= !match logical {
+        self.are_numbers |= !match logical {
             Logical::Decimal { precision: None, .. } => !bytes.is_empty(),
             Logical::Decimal { precision: Some(digits), .. } => {
                 // The conversion takes quadratic time, and texts this long are not typed numbers.
@@ -85,10 +85,20 @@ impl Decimals {
             Logical::BigDecimal => bytes.first().is_some_and(|it| it % 2 == 0 && usize::from(it / 2) + 1 < bytes.len()),
             _ => return,
         };
+        self.are_numbers |= matches!(logical, Logical::Decimal { scale, .. } if has_scale(text, scale));
         if self.like_an_amount.is_none() && looks_typed(text) {
             self.like_an_amount = Some(quote(text));
         }
     }
+}
+
+/// Whether the text is digits, a point, and `scale` more digits.
+fn has_scale(text: &str, scale: i32) -> bool {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let parts = text.strip_prefix(['-', '+']).unwrap_or(text).split_once('.');
+    parts.is_some_and(|(whole, places)| {
+        is_digits(whole) && is_digits(places) && i32::try_from(places.len()) == Ok(scale)
+    })
 }
 
 /// Whether the text may be an amount, even a mistyped one such as `£1,5`, or a placeholder such as `N/A`.

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::FieldPath;
+use super::path::{children, string};
+use super::{FieldPath, timestamp_text};
 use crate::registry::wire::Framed;
 
 /// JSON as it is, also behind the ID of an unknown schema, and other data as a string.
@@ -26,6 +27,22 @@ pub fn headers_json(headers: &[(String, Option<impl AsRef<[u8]>>)]) -> String {
         format!("{}:{value}", Value::from(name.as_str()))
     });
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
+}
+
+/// A record's timestamp in ISO 8601, or `null` if it has none.
+pub fn timestamp_json(timestamp_ms: i64) -> String {
+    Value::from(timestamp_text(timestamp_ms).filter(|_| timestamp_ms >= 0)).to_string()
+}
+
+/// The items of a JSON array, as they are written.
+pub fn items(json: &str) -> impl Iterator<Item = &str> {
+    children(json.trim(), '[')
+}
+
+/// The names of a JSON object, each with its value as it is written.
+pub fn members(json: &str) -> impl Iterator<Item = (Cow<'_, str>, &str)> {
+    let mut parts = children(json.trim(), '{');
+    std::iter::from_fn(move || Some((string(parts.next()?).unwrap_or_default(), parts.next()?)))
 }
 
 /// Selects from the payload of Kafka Connect's envelope. The path may begin with `payload.`.

@@ -1,10 +1,12 @@
 //! Filters such as `after.city = "Oslo" and after.total > 100`.
 
 use std::cmp::Ordering;
+use std::sync::OnceLock;
 
 use super::decimal::Decimal;
 use super::path::{FieldPath, children, string};
 use super::syntax::Tokens;
+use super::typed_time::{relative_time_ms, unix_time_ns};
 use super::{time, uuid};
 
 const MAX_CONDITIONS: usize = 32;
@@ -27,7 +29,7 @@ const OPERATORS: [(&str, Operator); 11] = [
 /// Visits the JSON of each value that a record has at a path.
 type Select<'a> = &'a dyn Fn(&FieldPath, &mut dyn FnMut(&str));
 
-/// Alternatives, each with conditions that must all hold.
+/// Alternatives, each with conditions that must all hold. It remembers what suggests a mistake in them.
 #[derive(Debug, Clone)]
 pub struct FieldFilter(Vec<Vec<Condition>>);
 
@@ -37,6 +39,12 @@ struct Condition {
     operator: Operator,
     /// `None` is `null`.
     literal: Option<Literal>,
+    /// Set once a record has had the field.
+    was_seen: OnceLock<()>,
+    /// Set once a value could be compared with the literal.
+    was_compared: OnceLock<()>,
+    /// The start of the first value that could not.
+    unlike: OnceLock<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -59,16 +67,19 @@ struct Literal {
 enum Kind {
     Number(Decimal),
     Moment(i128),
+    /// A time such as `-1d` or `today`, which can also be plain text.
+    Relative(i128),
     TimeOfDay(i128),
     Uuid([u8; 16]),
     Text,
 }
 
 impl FieldFilter {
-    pub fn parse(text: &str) -> Result<Self, String> {
+    /// Ages such as `-1d` count back from `now_ms`.
+    pub fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
         let (mut tokens, mut alternatives, mut conditions) = (Tokens(text), Vec::new(), Vec::new());
         for _ in 0..MAX_CONDITIONS {
-            conditions.push(Condition::parse(&mut tokens)?);
+            conditions.push(Condition::parse(&mut tokens, now_ms)?);
             if tokens.accept("and") || tokens.accept("&&") {
                 continue;
             }
@@ -83,8 +94,28 @@ impl FieldFilter {
         Err(format!("a filter has at most {MAX_CONDITIONS} conditions"))
     }
 
-    pub fn paths(&self) -> impl Iterator<Item = &FieldPath> {
-        self.0.iter().flatten().map(|condition| &condition.path)
+    /// Notes which fields a record has, for [`unseen_fields`](Self::unseen_fields).
+    pub fn note_fields(&self, select: Select<'_>) {
+        for condition in self.0.iter().flatten().filter(|condition| condition.was_seen.get().is_none()) {
+            select(&condition.path, &mut |_| *condition.was_seen.get_or_init(|| ()));
+        }
+    }
+
+    /// Fields that no record had so far. They are probably mistyped.
+    pub fn unseen_fields(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flatten().filter(|it| it.was_seen.get().is_none()).map(|it| it.path.text.as_str())
+    }
+
+    /// A message for each condition that has met a value of another type than its literal. Looking for one value in a
+    /// field of mixed types is no mistake.
+    pub fn mismatches(&self) -> impl Iterator<Item = String> {
+        self.0.iter().flatten().filter_map(|condition| {
+            let (value, literal) = (condition.unlike.get()?, condition.literal.as_ref()?);
+            let is_order = matches!(condition.operator, Operator::Order(_));
+            let (path, kind, text) = (&condition.path.text, literal.kind.name(), &literal.text);
+            (is_order || condition.was_compared.get().is_none())
+                .then(|| format!("cannot compare {path} with the {kind} {text}, because it has values such as {value}"))
+        })
     }
 
     pub fn matches(&self, select: Select<'_>) -> bool {
@@ -93,7 +124,7 @@ impl FieldFilter {
 }
 
 impl Condition {
-    fn parse(tokens: &mut Tokens<'_>) -> Result<Self, String> {
+    fn parse(tokens: &mut Tokens<'_>, now_ms: i64) -> Result<Self, String> {
         if tokens.accept("(") {
             return Err("parentheses are not supported; “and” takes precedence over “or”".to_owned());
         }
@@ -101,16 +132,23 @@ impl Condition {
         let operator = OPERATORS.into_iter().find(|(token, _)| tokens.accept(token));
         let (_, operator) = operator.ok_or_else(|| tokens.expected("=, !=, <, <=, >, >= or contains"))?;
         let literal = match tokens.quoted()? {
-            Some(text) => Some(Literal::new(text, true)),
+            Some(text) => Some(Literal::new(text, true, now_ms)),
             None => {
                 let word = tokens.word("").ok_or_else(|| tokens.expected("a value"))?;
-                (!word.eq_ignore_ascii_case("null")).then(|| Literal::new(word.to_owned(), false))
+                (!word.eq_ignore_ascii_case("null")).then(|| Literal::new(word.to_owned(), false, now_ms))
             }
         };
         if literal.is_none() && !matches!(operator, Operator::Equal | Operator::NotEqual) {
             return Err("compare null with = or !=".to_owned());
         }
-        Ok(Self { path, operator, literal })
+        Ok(Self {
+            path,
+            operator,
+            literal,
+            was_seen: OnceLock::new(),
+            was_compared: OnceLock::new(),
+            unlike: OnceLock::new(),
+        })
     }
 
     fn holds(&self, select: Select<'_>) -> bool {
@@ -131,33 +169,72 @@ impl Condition {
     /// For `!=`, whether the value is equal.
     fn fits(&self, json: &str) -> bool {
         let Some(literal) = self.literal.as_ref().filter(|_| json != "null") else { return false };
-        let string = string(json);
-        let (text, is_string) = (string.as_deref().unwrap_or(json), string.is_some());
-        match self.operator {
-            Operator::Contains => text.to_uppercase().contains(&literal.text.to_uppercase()),
-            Operator::Order(accepts) => literal.order_of(text, is_string).is_some_and(accepts),
-            // The postal code "0150" is not "150".
-            _ if is_string && literal.is_quoted && matches!(literal.kind, Kind::Number(_)) => text == literal.text,
-            _ if is_string => literal.order_of(text, true) == Some(Ordering::Equal),
-            _ => text.eq_ignore_ascii_case(&literal.text) || literal.order_of(text, false) == Some(Ordering::Equal),
+        let Some(fits) = literal.compare(self.operator, json) else {
+            // The items of an array are compared one by one.
+            if !json.starts_with('[') {
+                self.unlike.get_or_init(|| format!("{json:.40}"));
+            }
+            return false;
+        };
+        self.was_compared.get_or_init(|| ());
+        fits
+    }
+}
+
+impl Kind {
+    fn name(&self) -> &'static str {
+        match self {
+            Kind::Number(_) => "number",
+            Kind::Moment(_) | Kind::Relative(_) => "time",
+            Kind::TimeOfDay(_) => "time of day",
+            Kind::Uuid(_) => "UUID",
+            Kind::Text => "text",
         }
     }
 }
 
 impl Literal {
-    fn new(text: String, is_quoted: bool) -> Self {
+    fn new(text: String, is_quoted: bool, now_ms: i64) -> Self {
         let kind = (Decimal::parse(&text).map(Kind::Number))
             .or_else(|| time::moment(&text).map(|(nanos, _)| Kind::Moment(nanos)))
             .or_else(|| time::time_of_day(&text).map(Kind::TimeOfDay))
-            .or_else(|| uuid::parse(&text).map(Kind::Uuid));
+            .or_else(|| uuid::parse(&text).map(Kind::Uuid))
+            .or_else(|| relative_time_ms(&text, now_ms).map(|ms| Kind::Relative(i128::from(ms) * 1_000_000)))
+            .or_else(|| unix_time_ns(text.strip_prefix('@')?).map(Kind::Relative));
         Self { text, is_quoted, kind: kind.unwrap_or(Kind::Text) }
     }
 
-    /// How a field compares with the literal. Strings can be numbers, as Protobuf's `int64` is.
+    /// `None` if the value has another type.
+    fn compare(&self, operator: Operator, json: &str) -> Option<bool> {
+        let string = string(json);
+        let (text, is_string) = (string.as_deref().unwrap_or(json), string.is_some());
+        let is_boolean = |text: &str| ["true", "false"].iter().any(|word| text.eq_ignore_ascii_case(word));
+        let is_equal = || self.order_of(text, is_string).map(Ordering::is_eq);
+        match (operator, &self.kind) {
+            (Operator::Contains, _) => Some(text.to_uppercase().contains(&self.text.to_uppercase())),
+            // Only the start of a date, such as 2024-05, sorts like the times that it is compared with.
+            (Operator::Order(_), Kind::Text) if self.text.find('-') != Some(4) && time::moment(text).is_some() => None,
+            (Operator::Order(accepts), _) => self.order_of(text, is_string).map(accepts),
+            // The postal code "0150" is not "150".
+            (_, Kind::Number(_)) if is_string && self.is_quoted => Some(text == self.text),
+            (_, Kind::Relative(_)) if is_string => is_equal().or(Some(text == self.text)),
+            _ if is_string => is_equal(),
+            _ if text.eq_ignore_ascii_case(&self.text) => Some(true),
+            _ if is_boolean(text) && is_boolean(&self.text) => Some(false),
+            _ => is_equal(),
+        }
+    }
+
+    /// How a field compares with the literal. Strings can be numbers, as Protobuf's `int64` is, and numbers can be
+    /// Unix times.
     fn order_of(&self, text: &str, is_string: bool) -> Option<Ordering> {
+        let moment = || time::moment(text).map(|(nanos, _)| nanos);
         match &self.kind {
-            Kind::Number(number) => Some(Decimal::parse(text)?.compare(number)),
-            Kind::Moment(nanos) => Some(time::moment(text)?.0.cmp(nanos)),
+            Kind::Number(number) => match Decimal::parse(text) {
+                Some(field) => Some(field.compare(number)),
+                None => Some(moment()?.cmp(&unix_time_ns(&self.text)?)),
+            },
+            Kind::Moment(nanos) | Kind::Relative(nanos) => Some(moment().or_else(|| unix_time_ns(text))?.cmp(nanos)),
             Kind::TimeOfDay(nanos) => Some(time::time_of_day(text)?.cmp(nanos)),
             Kind::Uuid(bytes) => Some(uuid::parse(text)?.cmp(bytes)),
             Kind::Text => is_string.then(|| text.cmp(&self.text)),

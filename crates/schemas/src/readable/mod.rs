@@ -13,12 +13,14 @@ mod path;
 mod primitive;
 mod syntax;
 pub(crate) mod time;
+mod typed_time;
 pub(crate) mod uuid;
 
 pub use filter::FieldFilter;
 pub use path::{FieldPath, Root};
 pub use primitive::Primitive;
 pub use time::timestamp_text;
+pub use typed_time::{relative_time_ms, unix_time_ms};
 
 /// How a payload is spelled in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -16,6 +16,7 @@ pub enum Root {
     Key,
     Value,
     Headers,
+    Timestamp,
 }
 
 #[derive(Debug, Clone)]
@@ -58,6 +59,7 @@ impl FieldPath {
         let (root, mut steps) = match tokens.word(".[]") {
             Some("$key") => (Root::Key, Vec::new()),
             Some("$value" | "$") => (Root::Value, Vec::new()),
+            Some("$timestamp") => (Root::Timestamp, Vec::new()),
             // Dots are common in header names.
             Some("$headers") if tokens.accept(".") => (Root::Headers, vec![name(tokens, "[]")?]),
             Some("$headers") => (Root::Headers, Vec::new()),

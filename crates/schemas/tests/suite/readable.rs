@@ -10,6 +10,8 @@ const FIXED: &str = "{'type':'fixed','name':'F','size':3,'logicalType':'decimal'
 const VARIABLE: &str = "{'type':'record','name':'io.debezium.data.VariableScaleDecimal',
     'fields':[{'name':'scale','type':'int'},{'name':'value','type':'bytes'}]}";
 const UUID: &str = "'61616161-6161-6161-6161-616161616162'";
+/// 2024-05-02T00:30Z.
+const NOW_MS: i64 = 1_714_609_800_000;
 
 fn json(text: &str) -> String {
     text.replace('\'', "\"")
@@ -106,7 +108,7 @@ fn typed_values_are_stored_exactly_or_rejected() {
 #[test]
 fn without_a_notation_only_unambiguous_values_are_stored() {
     let (optional, uuid) = (format!("['null',{MONEY}]"), logical("string", "uuid"));
-    let date = logical("int", "date");
+    let (date, wide) = (logical("int", "date"), MONEY.replace('6', "18"));
     let record = format!(
         "{{'type':'record','name':'R','fields':[{{'name':'a','type':{MONEY},'default':'1'}},{{'name':'d','type':{date}}}]}}"
     );
@@ -122,6 +124,10 @@ fn without_a_notation_only_unambiguous_values_are_stored() {
         (&logical("bytes", "decimal"), "'1 000'", None),
         (MONEY, r"'\u0004â'", Some("12.50")),
         (MONEY, "'12.50'", Some("12.50")),
+        (&wide, "'12.50'", Some("12.50")),
+        (&wide, "'-9.99'", Some("-9.99")),
+        (&format!("['null',{wide}]"), "{'bytes':'0.00'}", Some("0.00")),
+        (&wide, "'12.5'", None),
         (MONEY, "'09'", None),
         (MONEY, r"'\n1'", None),
         (&optional, "{'bytes':'1'}", None),
@@ -202,9 +208,10 @@ fn binary_keys_are_guessed_and_text_is_not() {
 fn filters_compare_fields_by_their_meaning() {
     let record = json(
         r"{ 'before': null, 'after' : {'city':'Troms\u00f8','total':100.50,'id':9007199254740993}, 'zip':'0150',
-        'at':'2024-05-01T12:00:00Z','items':[{'n':-1},{'n':-20}],'tags':['a','b'],'a.b c':true,'order':0 }",
+        'at':'2024-05-01T12:00:00Z','items':[{'n':-1},{'n':-20}],'tags':['a','b'],'a.b c':true,'order':0,
+        's':1714564800.5,'ms':1714564800000,'us':'1714564800000000','ns':1714564800000000001,'size':'5m' }",
     );
-    let matches = |text| FieldFilter::parse(text).unwrap().matches(&|path, visit| path.select(&record, visit));
+    let matches = |text| FieldFilter::parse(text, NOW_MS).unwrap().matches(&|path, visit| path.select(&record, visit));
     for (holds, fails) in [
         (r#"after.city = "Tromsø""#, "after.city = Troms"),
         ("after.city==“Tromsø”", "city = 'Tromsø'"),
@@ -215,6 +222,16 @@ fn filters_compare_fields_by_their_meaning() {
         ("zip = 150", "zip = '150'"),
         ("at = 2024-05-01T14:00+02:00", "at > 2024-05-01T12:00:00.001Z"),
         ("at >= 2024-05-01", "at < '2024-05-01 12:00'"),
+        ("at > -1d", "at > -12h"),
+        ("at > yesterday", "at >= today"),
+        ("at < '12 hours ago'", "at < now-13h"),
+        ("at = 1714564800000", "at > @1714564800"),
+        ("at > 2024-04", "at < soon"),
+        ("s > 2024-05-01T12:00Z", "s > 2024-05-01T12:00:01Z"),
+        ("ms = 2024-05-01T12:00Z", "ms > -1h30m"),
+        ("us > -1w", "us < 2024-05-01"),
+        ("ns > 2024-05-01T12:00Z", "order < now"),
+        ("size = 5m", "size = 300s"),
         ("items.n < -3", "items[0].n < -3"),
         ("tags = b", "tags != b"),
         ("'a.b c' = TRUE", "$value['a.b c'] = false"),
@@ -224,6 +241,31 @@ fn filters_compare_fields_by_their_meaning() {
     ] {
         assert!(matches(holds), "{holds}");
         assert!(!matches(fails), "{fails}");
+    }
+}
+
+#[test]
+fn a_comparison_of_unlike_types_is_reported() {
+    let records = ["{'n':250,'at':'2024-05-01','id':'a','ok':true,'tags':[1]}", "{'n':null,'id':7}"].map(json);
+    for (text, expected) in [
+        ("n > 2024-05-01", Some("cannot compare n with the time 2024-05-01, because it has values such as 250")),
+        ("n = many", Some("the text many")),
+        ("at > 2024", Some("the number 2024")),
+        ("at > 01.05.2024", Some("the text 01.05.2024")),
+        ("at < 12:00", Some("the time of day")),
+        ("id > 5", Some("such as \"a\"")),
+        ("ok = 1", Some("such as true")),
+        ("id = 5", None),
+        ("ok = false or tags > 5 or n < 7 or n contains x or at > today", None),
+    ] {
+        let filter = FieldFilter::parse(text, NOW_MS).unwrap();
+        for record in &records {
+            filter.matches(&|path, visit| path.select(record, visit));
+        }
+        match (filter.mismatches().next(), expected) {
+            (Some(message), Some(expected)) => assert!(message.contains(expected), "{text}: {message}"),
+            (message, expected) => assert_eq!(message.as_deref(), expected, "{text}"),
+        }
     }
 }
 
@@ -241,7 +283,7 @@ fn a_mistyped_filter_is_explained() {
         (&"a.".repeat(99), "32 steps"),
         (&"a = 1 or ".repeat(99), "32 conditions"),
     ] {
-        assert!(FieldFilter::parse(text).unwrap_err().contains(reason), "{text}");
+        assert!(FieldFilter::parse(text, NOW_MS).unwrap_err().contains(reason), "{text}");
     }
     let columns = FieldPath::parse_list(" a.b , 'c,d',$key,").unwrap();
     assert_eq!(Vec::from_iter(columns.iter().map(|path| path.text.as_str())), ["a.b", "'c,d'", "$key"]);

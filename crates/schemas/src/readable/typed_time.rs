@@ -1,0 +1,64 @@
+//! Points in time that are no dates: ages such as `-1h30m`, and Unix times in any common unit.
+
+const SECOND: i128 = 1_000_000_000;
+const DAY_MS: i64 = 86_400_000;
+
+/// From 1973 to 2128. The range spans less than a factor of 1,000, so a number has at most one plausible unit.
+const PLAUSIBLE: std::ops::Range<i128> = 100_000_000 * SECOND..5_000_000_000 * SECOND;
+
+/// Reads `-10m`, `1h30m`, `now-2d`, `3 hours ago`, `now`, `today` or `yesterday` as milliseconds since 1970.
+/// Days begin at midnight in UTC.
+pub fn relative_time_ms(text: &str, now_ms: i64) -> Option<i64> {
+    let text = text.trim().to_ascii_lowercase().replace('\u{2212}', "-");
+    let midnight = now_ms - now_ms.rem_euclid(DAY_MS);
+    match text.as_str() {
+        "now" => Some(now_ms),
+        "today" => Some(midnight),
+        "yesterday" => Some(midnight - DAY_MS),
+        text => {
+            let age = text.strip_prefix("now").unwrap_or(text).trim_start().strip_prefix('-');
+            Some(now_ms.saturating_sub(age_ms(age.or(text.strip_suffix("ago")).unwrap_or(text))?))
+        }
+    }
+}
+
+fn age_ms(text: &str) -> Option<i64> {
+    let (mut rest, mut sum) = (text.trim(), 0.0);
+    loop {
+        let (number, after) = rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);
+        let after = after.trim_start();
+        let (unit, after) = after.split_at(after.find(|it: char| !it.is_ascii_alphabetic()).unwrap_or(after.len()));
+        let unit_ms = match unit {
+            "ms" => 1.0,
+            "s" | "sec" | "secs" | "second" | "seconds" => 1e3,
+            "m" | "min" | "mins" | "minute" | "minutes" => 60e3,
+            "h" | "hr" | "hrs" | "hour" | "hours" => 3_600e3,
+            "d" | "day" | "days" => 86_400e3,
+            "w" | "week" | "weeks" => 604_800e3,
+            _ => return None,
+        };
+        sum += number.parse::<f64>().ok()? * unit_ms;
+        rest = after.trim_start();
+        if rest.is_empty() {
+            // The conversion saturates.
+            return Some(sum as i64);
+        }
+    }
+}
+
+/// Reads a Unix time in seconds, milliseconds, microseconds or nanoseconds as milliseconds.
+pub fn unix_time_ms(text: &str) -> Option<i64> {
+    (unix_time_ns(text)? / 1_000_000).try_into().ok()
+}
+
+pub(super) fn unix_time_ns(text: &str) -> Option<i128> {
+    let (whole, fraction) = text.trim().split_once('.').unwrap_or((text.trim(), ""));
+    if whole.len() > 19 || !whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let as_seconds = whole.parse::<i128>().ok()? * SECOND + format!("{fraction:0<9.9}").parse::<i128>().ok()?;
+    [1, 1_000, 1_000_000, SECOND]
+        .into_iter()
+        .map(|per_second| as_seconds / per_second)
+        .find(|it| PLAUSIBLE.contains(it))
+}
