@@ -40,6 +40,10 @@ impl KeyHash {
         }
     }
 
+    pub fn from_name(name: &str) -> Option<KeyHash> {
+        KeyHash::ALL.into_iter().find(|hash| hash.name() == name)
+    }
+
     pub fn partition(self, key: &[u8], partitions: i32) -> i32 {
         let mix = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
         let hash = match self {

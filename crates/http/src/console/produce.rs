@@ -5,7 +5,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::State;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use raftsman_client::{Client, ConsumerRecord, Producer, ProducerOptions, ProducerRecord};
+use raftsman_client::{Client, ConsumerRecord, KeyHash, Producer, ProducerOptions, ProducerRecord};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::json_memory;
 use raftsman_schemas::readable::{Primitive, connect};
@@ -18,8 +18,8 @@ use super::Shared;
 use super::records::{self, Place};
 use super::response::{Failure, HandlerResult, Json};
 use super::schemas::{Decoder, Reading, Schemas, WithSchema, header};
+use super::topics;
 use super::user::ConsoleUser;
-use super::{partitioning, topics};
 
 /// A record larger than this is written with another tool.
 pub(crate) const BODY_BYTES: usize = 8 << 20;
@@ -130,13 +130,35 @@ pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, bo
     let mut record = record(written, original.as_ref(), Schemas::of(&console, &user)).await?;
     let mut chosen = None;
     if let (None, Some(key), Some(partitioner)) = (record.partition, &record.key, &partitioner) {
-        let (partition, hash) = partitioning::choose(&console, &user, &record.topic, key, partitioner).await?;
+        let (partition, hash) = choose_partition(&console, &user, &record.topic, key, partitioner).await?;
         record.partition = Some(partition);
         chosen = Some(hash.name());
     }
     let mut response = send(user.client, record).await?;
     response.0["partitioner"] = chosen.into();
     Ok(response)
+}
+
+/// Returns the key's partition and the hash that has chosen it. `partitioner` is a hash's name or `auto`.
+async fn choose_partition(
+    console: &Shared,
+    user: &ConsoleUser,
+    topic: &str,
+    key: &[u8],
+    partitioner: &str,
+) -> Result<(i32, KeyHash), Failure> {
+    let image = console.metadata.load();
+    let count = topics::find(&image, topic)?.partitions.len() as i32;
+    let candidates = KeyHash::ALL.map(|hash| hash.partition(key, count));
+    let may_read = console.authorizer.permits(&image, &user.caller, Operation::Read, Resource::Topic(topic));
+    let unknown =
+        || Failure::bad_request(format!("partitioner must be auto, murmur2, crc32 or fnv1a, not {partitioner:?}"));
+    let hash = match partitioner {
+        "auto" if !may_read || candidates == [candidates[0]; 3] => KeyHash::Murmur2,
+        "auto" => user.client.fit_key_hash(topic, count, key).await?.hash,
+        name => KeyHash::from_name(name).ok_or_else(unknown)?,
+    };
+    Ok((hash.partition(key, count), hash))
 }
 
 /// # Errors

@@ -65,6 +65,7 @@ class Search {
     this.failures = part.failures;
     this.columns = part.columns;
     this.unseenFields = part.unseenFields.filter(path => this.unseenFields?.includes(path) ?? true);
+    if (!this.mismatches?.length) this.mismatches = part.mismatches;
     this.schemaFailure ??= part.schemaFailure;
     // What comes live stands on top, like everything new.
     if (this.isLive) this.records = [...part.records.reverse(), ...this.records].slice(0, KEPT_LIVE);
@@ -178,6 +179,7 @@ function status(search, again, choose) {
     h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart, goOn),
     search.searched > 0 && search.unseenFields.length > 0 && h('p.stale', {}, 'No searched record has the field ', h('code', {}, search.unseenFields.join(', ')),
       '. Give the whole path, in the same case as in the record.'),
+    search.mismatches?.length > 0 && h('p.stale', {}, sentence(`the filter ${search.mismatches.join('; it ')}`)),
     search.failures?.length > 0 && h('p.stale', {}, `Partition ${search.failures.map(([partition]) => partition).join(', ')} cannot be read: ${search.failures[0][1]}`),
     search.failure && h('p.stale', {}, sentence(search.failure.message), ' ', search.failure.status !== 400 && h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
     search.schemaFailure && h('p.stale', {}, sentence(search.schemaFailure),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftsman_client::ConsumerRecord;
 use raftsman_client::internal_topics::CoordinatorRecords;
-use raftsman_schemas::readable::fields::{as_json, headers_json, select_in_payload};
+use raftsman_schemas::readable::fields::{as_json, headers_json, select_in_payload, timestamp_json};
 use raftsman_schemas::readable::{FieldPath, Primitive, Root, connect};
 use raftsman_schemas::registry::SchemaHandle;
 use raftsman_schemas::registry::wire::Part;
@@ -149,6 +149,7 @@ impl<'a> Content<'a> {
             Root::Key => Some(Part::Key),
             Root::Value => Some(Part::Value),
             Root::Headers => None,
+            Root::Timestamp => return path.select(&timestamp_json(self.record.timestamp_ms), visit),
         };
         let stored_json = &self.stored_json[path.root as usize];
         let json = match part.map(|part| (part, self.meaning(part))) {

@@ -1,12 +1,11 @@
 //! Record filters for searches.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use raftsman_schemas::readable::{FieldFilter, FieldPath};
 use raftsman_schemas::registry::wire::Part;
 
 use super::content::Content;
 use super::needle::Needle;
+use crate::console::feed::now_ms;
 use crate::console::response::Failure;
 
 /// What a record must have. An empty filter finds all.
@@ -15,8 +14,6 @@ pub(super) struct Filter {
     key: Option<KeyFilter>,
     text: Option<Needle>,
     fields: Option<FieldFilter>,
-    /// The paths of `fields`, each with whether any record had it.
-    seen: Vec<(FieldPath, AtomicBool)>,
 }
 
 #[derive(Debug, Clone)]
@@ -37,30 +34,29 @@ impl Filter {
     }
 
     pub fn with_fields(self, conditions: Option<&str>) -> Result<Filter, Failure> {
-        let fields = conditions.filter(|text| !text.trim().is_empty()).map(FieldFilter::parse).transpose();
+        let fields = conditions
+            .filter(|text| !text.trim().is_empty())
+            .map(|text| FieldFilter::parse(text, now_ms()))
+            .transpose();
         let fields = fields.map_err(|why| Failure::bad_request(format!("the filter is not valid: {why}")))?;
-        let seen =
-            fields.iter().flat_map(FieldFilter::paths).map(|path| (path.clone(), AtomicBool::new(false))).collect();
-        Ok(Filter { fields, seen, ..self })
+        Ok(Filter { fields, ..self })
     }
 
     pub fn is_empty(&self) -> bool {
         self.key.is_none() && self.text.is_none() && self.fields.is_none()
     }
 
-    /// Fields that no record had so far. They are probably mistyped.
     pub fn unseen_fields(&self) -> Vec<&str> {
-        self.unseen().map(|(path, _)| path.text.as_str()).collect()
+        self.fields.iter().flat_map(FieldFilter::unseen_fields).collect()
     }
 
-    fn unseen(&self) -> impl Iterator<Item = &(FieldPath, AtomicBool)> {
-        self.seen.iter().filter(|(_, is_seen)| !is_seen.load(Ordering::Relaxed))
+    pub fn mismatches(&self) -> Vec<String> {
+        self.fields.iter().flat_map(FieldFilter::mismatches).collect()
     }
 
     pub fn matches(&self, content: &Content<'_>) -> bool {
-        for (path, is_seen) in self.unseen() {
-            content.select(path, &mut |_| is_seen.store(true, Ordering::Relaxed));
-        }
+        let select = |path: &FieldPath, visit: &mut dyn FnMut(&str)| content.select(path, visit);
+        self.fields.iter().for_each(|fields| fields.note_fields(&select));
         let has = |part, needle: &Needle| content.texts(part).any(|text| needle.is_in(text));
         let has_key = match &self.key {
             None => true,
@@ -82,7 +78,7 @@ impl Filter {
         };
         has_key
             && self.text.as_ref().is_none_or(has_text)
-            && self.fields.as_ref().is_none_or(|fields| fields.matches(&|path, visit| content.select(path, visit)))
+            && self.fields.as_ref().is_none_or(|fields| fields.matches(&select))
     }
 }
 

@@ -8,7 +8,6 @@ mod filter;
 mod internal;
 mod needle;
 mod origin;
-mod read;
 mod scan;
 mod search;
 mod single;
@@ -19,6 +18,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use raftsman_client::scan::Direction;
 use raftsman_client::{Client, OffsetAt};
 use raftsman_types::{CollectMap, TopicPartition};
 use serde_json::{Value, json};
@@ -34,8 +34,8 @@ use super::user::ConsoleUser;
 use content::Layout;
 use filter::Filter;
 pub(super) use origin::Origin;
-pub(super) use read::Status;
-use scan::{Direction, Scan, Search};
+pub(super) use raftsman_client::scan::Status;
+use scan::{Scan, Search};
 pub(super) use single::{Place, find};
 pub(crate) use single::{part, record};
 use view::Detail;
@@ -130,9 +130,9 @@ fn parse_cursor(text: &str) -> Option<Start> {
 
 fn cursor(scans: &[Scan], direction: Direction) -> String {
     let word = if direction == Direction::Back { "back" } else { "forward" };
-    scans
-        .iter()
-        .fold(word.to_owned(), |cursor, scan| format!("{cursor},{}:{}", scan.at.partition, scan.resume_at(direction)))
+    scans.iter().fold(word.to_owned(), |cursor, scan| {
+        format!("{cursor},{}:{}", scan.cursor.at.partition, scan.resume_at(direction))
+    })
 }
 
 /// A part of a search.
@@ -240,18 +240,19 @@ fn unreadable(at: TopicPartition, start: &Start, why: String) -> Scan {
 
 fn respond(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder<'_>) -> Json {
     let direction = search.direction;
-    let is_done = scans.iter().all(|scan| scan.found.is_empty() && scan.is_done(direction));
-    let failures = scans.iter().filter_map(|scan| Some(json!([scan.at.partition, scan.failure.as_ref()?])));
+    let is_done = scans.iter().all(|scan| scan.found.is_empty() && scan.cursor.is_done(direction));
+    let failures = scans.iter().filter_map(|scan| Some(json!([scan.cursor.at.partition, scan.failure.as_ref()?])));
     Json(json!({
         "records": found,
         "cursor": cursor(scans, direction),
         "isDone": is_done,
-        "searched": scans.iter().map(|scan| scan.tally.records).sum::<i64>(),
-        "bytes": scans.iter().map(|scan| scan.tally.bytes).sum::<i64>(),
-        "isHeldBack": scans.iter().any(|scan| scan.is_held_back),
+        "searched": scans.iter().map(|scan| scan.cursor.tally.records).sum::<i64>(),
+        "bytes": scans.iter().map(|scan| scan.cursor.tally.bytes).sum::<i64>(),
+        "isHeldBack": scans.iter().any(|scan| scan.cursor.is_held_back),
         "failures": failures.collect::<Vec<_>>(),
         "columns": search.layout.columns.iter().map(|path| &path.text).collect::<Vec<_>>(),
         "unseenFields": search.filter.unseen_fields(),
+        "mismatches": search.filter.mismatches(),
         "schemaFailure": decoder.failure(),
     }))
 }
@@ -273,7 +274,7 @@ async fn tail(
         if !found.is_empty() || Instant::now() >= deadline || has_failed {
             return Ok(respond(found, &scans, search, &decoder));
         }
-        let positions = scans.iter().map(|scan| (scan.at.partition, scan.resume_at(Direction::Forward)));
+        let positions = scans.iter().map(|scan| (scan.cursor.at.partition, scan.resume_at(Direction::Forward)));
         start = Start::Cursor(Direction::Forward, positions.collect_map());
         sleep(TAIL_PAUSE).await;
     }
@@ -301,7 +302,7 @@ mod tests {
             for position in [i64::MIN, 0, 5, i64::MAX] {
                 let scan =
                     scan_between(TopicPartition { topic: "t".into(), partition: 0 }, position, (7, 3), direction);
-                assert!(scan.is_done(direction) && scan.resume_at(direction) == 3, "{scan:?}");
+                assert!(scan.cursor.is_done(direction) && scan.resume_at(direction) == 3, "{scan:?}");
             }
         }
     }

@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use raftsman_client::scan::{Direction, Read};
 use serde_json::Value;
 
-use super::read::Read;
-use super::scan::{Direction, Scan, Search};
+use super::scan::{Scan, Search};
 use super::view::weight;
 use crate::console::schemas::Decoder;
 
@@ -29,7 +29,7 @@ pub(super) async fn run(
     let (mut results, mut bytes) = (Vec::new(), 0);
     while results.len() < search.limit && bytes < RESULT_BYTES {
         let is_searching =
-            |scan: &&mut Scan| scan.found.is_empty() && !scan.is_done(direction) && scan.failure.is_none();
+            |scan: &&mut Scan| scan.found.is_empty() && !scan.cursor.is_done(direction) && scan.failure.is_none();
         let mut searching: Vec<&mut Scan> = scans.iter_mut().filter(is_searching).collect();
         if !searching.is_empty() && started.elapsed() < at_most {
             for some in searching.chunks_mut(AT_ONCE) {
@@ -57,8 +57,8 @@ pub(super) async fn run(
 fn rank(scan: &Scan, direction: Direction) -> (i64, i32) {
     let time = scan.found.front().map_or(0, |found| found.time);
     match direction {
-        Direction::Back => (time.saturating_neg(), -scan.at.partition),
-        Direction::Forward => (time, scan.at.partition),
+        Direction::Back => (time.saturating_neg(), -scan.cursor.at.partition),
+        Direction::Forward => (time, scan.cursor.at.partition),
     }
 }
 
@@ -137,8 +137,9 @@ mod tests {
         let results = run(&mut scans, &search, &fake, LONG).await;
         assert_eq!(places(&results), [(2, 199), (1, 199), (0, 199), (2, 197)]);
         let mut all = places(&results);
-        while !scans.iter().all(|scan| scan.is_done(Direction::Back) && scan.found.is_empty()) {
-            let resumed = scans.iter().map(|scan| Scan::new(scan.at.clone(), scan.resume_at(Direction::Back), 0));
+        while !scans.iter().all(|scan| scan.cursor.is_done(Direction::Back) && scan.found.is_empty()) {
+            let resumed =
+                scans.iter().map(|scan| Scan::new(scan.cursor.at.clone(), scan.resume_at(Direction::Back), 0));
             scans = resumed.collect();
             all.extend(places(&run(&mut scans, &search, &fake, LONG).await));
         }
@@ -161,7 +162,11 @@ mod tests {
             let mut scans = scans(position, last);
             let results = run(&mut scans, &search(direction, Some("25000"), 50), &fake, LONG).await;
             assert_eq!(results.len(), 3, "{direction:?}");
-            assert!(scans.iter().all(|scan| scan.is_done(direction)) && fake.reads.get() < 200, "{}", fake.reads.get());
+            assert!(
+                scans.iter().all(|scan| scan.cursor.is_done(direction)) && fake.reads.get() < 200,
+                "{}",
+                fake.reads.get()
+            );
         }
     }
 
@@ -172,7 +177,7 @@ mod tests {
             let expected = run(&mut scans(position, last), &quick, &fake, LONG).await;
             let (mut scans, slow) = (scans(position, last), Search { slice: Duration::ZERO, ..quick });
             assert_eq!(run(&mut scans, &slow, &fake, LONG).await, expected);
-            assert_eq!((expected.len(), scans[0].tally.records), (3 * 10, 40));
+            assert_eq!((expected.len(), scans[0].cursor.tally.records), (3 * 10, 40));
             assert!(fake.reads.get() > 3 * 40, "each record ends a piece");
         }
     }
@@ -192,10 +197,10 @@ mod tests {
     async fn a_piece_that_is_larger_than_expected_is_searched_in_several() {
         let (mut scan, search) = (scans(40, 0).remove(0), search(Direction::Back, None, 500));
         let mut found = Vec::new();
-        while !scan.is_done(Direction::Back) {
-            let before = scan.tally.bytes;
+        while !scan.cursor.is_done(Direction::Back) {
+            let before = scan.cursor.tally.bytes;
             scan.advance(&search, &Uneven, &Sample::default().decoder()).await;
-            assert!(scan.tally.bytes - before <= 4 << 20);
+            assert!(scan.cursor.tally.bytes - before <= 4 << 20);
             found.extend(scan.found.drain(..).map(|found| found.offset));
         }
         assert_eq!(found, Vec::from_iter((0..40).rev()));

@@ -7,13 +7,13 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use raftsman_client::scan::{ScanOptions, Status, read_piece};
 use raftsman_client::{ConsumerRecord, ReadRequest};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::ErrorCode;
 use serde::Deserialize;
 
 use super::content::{Content, Layout, Meaning};
-use super::read::{self, Status};
 use super::view::{Detail, view};
 use super::{Turns, partitions};
 use crate::console::Shared;
@@ -87,7 +87,7 @@ pub(crate) async fn find(
     // Of the batches, only the one with the record is read. Most records are committed.
     for read_committed in [true, false] {
         let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
-        let records = match read::piece(&user.client, &at, request).await {
+        let records = match read_piece(&user.client, &at, request, ScanOptions::default().max_loading).await {
             Ok(piece) => piece.records,
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
             Err(error) => return Err(error.into()),
