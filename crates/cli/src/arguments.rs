@@ -42,7 +42,7 @@ pub enum Command {
     /// Create, list, describe, alter, delete and undelete topics.
     #[command(alias = "topic")]
     Topics(crate::topics::Arguments),
-    /// Write the lines of standard input to a topic.
+    /// Write records from files or standard input to a topic.
     Produce(short::produce::Arguments),
     /// Print, search or follow the records of a topic.
     Consume(short::consume::Arguments),

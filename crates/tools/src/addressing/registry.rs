@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use futures::future::join_all;
-use raftsman_client::Client;
+use raftsman_client::{Client, ClientError};
 use raftsman_net::join_host_port;
 use raftsman_settings::node;
 
@@ -40,10 +40,14 @@ impl Target {
             None => self.connect(self.properties(single)?.client_options("raftsman-admin")?).await?,
         };
         discover(&client, properties).await.map_err(|why| {
-            Failure::Message(format!(
+            let message = format!(
                 "cannot find the cluster's schema registry: {why}\nAdd --registry URL, or --registry none if there is \
                  no registry. `raftsman profile create` takes the same flag."
-            ))
+            );
+            match why {
+                Failure::Client(ClientError::Server { code, .. }) => ClientError::Server { code, message }.into(),
+                _ => Failure::Message(message),
+            }
         })
     }
 }

@@ -68,8 +68,17 @@ impl Encoder {
     }
 
     /// The schema that [`with_latest_schemas`](Encoder::with_latest_schemas) has found for values.
-    pub fn value_schema_id(&self) -> Option<i32> {
-        self.value.as_ref()?.writers.values().next().map(|(id, _)| *id)
+    pub fn value_schema(&self) -> Option<&(i32, Schema)> {
+        self.value.as_ref()?.writers.values().next()
+    }
+
+    /// `None` if the part has no schema.
+    pub async fn encode_part(&mut self, part: Part, text: &[u8]) -> Result<Option<Bytes>, Failure> {
+        match (part, &mut self.key, &mut self.value) {
+            (Part::Key, Keys::WithSchema(key), _) => key.encode(&self.client, text).await.map(Some),
+            (Part::Value, _, Some(value)) => value.encode(&self.client, text).await.map(Some),
+            _ => Ok(None),
+        }
     }
 
     /// Fetches and parses the schemas that were named, so that a mistake shows before the first
@@ -272,7 +281,7 @@ impl PartEncoder {
         };
         payload.map_err(|why| {
             let sample = schema.sample().filter(|_| self.is_readable);
-            let hint = sample.map(|json| format!("\nExpected one line of JSON, such as {json}")).unwrap_or_default();
+            let hint = sample.map(|json| format!("\nExpected JSON such as {json}")).unwrap_or_default();
             Failure::Message(format!("the {} does not fit its schema: {why}{hint}", part_name(self.part)))
         })
     }

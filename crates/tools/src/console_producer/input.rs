@@ -29,21 +29,14 @@ pub fn read_standard_input() -> mpsc::Receiver<io::Result<Vec<u8>>> {
 /// Gives each line to `take`, without its end, until there are no more or `take` says so.
 fn read_lines(input: &mut impl BufRead, prompt: impl Fn(), mut take: impl FnMut(io::Result<Vec<u8>>) -> bool) {
     prompt();
-    let unit = match encoding(input) {
-        Ok(Encoding::Utf8) => None,
-        Ok(Encoding::Utf16(unit)) => Some(unit),
+    let lines = match Lines::new(input) {
+        Ok(lines) => lines,
         Err(error) => {
             take(Err(error));
             return;
         }
     };
-    let mut after_return = false;
-    loop {
-        let line = match unit {
-            None => read_line(input, &mut after_return),
-            Some(unit) => read_utf16_line(input, unit, &mut after_return),
-        };
-        let Some(line) = line.transpose() else { return };
+    for line in lines {
         let is_end = line.is_err();
         if !take(line) || is_end {
             return;
@@ -52,11 +45,31 @@ fn read_lines(input: &mut impl BufRead, prompt: impl Fn(), mut take: impl FnMut(
     }
 }
 
-/// Looks for a byte-order mark and takes it out.
-fn encoding(input: &mut impl BufRead) -> io::Result<Encoding> {
-    let (marked, length) = Encoding::by_mark(input.fill_buf()?).unwrap_or((Encoding::Utf8, 0));
-    input.consume(length);
-    Ok(marked)
+/// Lines without their ends. UTF-16 becomes UTF-8, and other bytes stay as they are.
+pub struct Lines<R> {
+    input: R,
+    encoding: Encoding,
+    after_return: bool,
+}
+
+impl<R: BufRead> Lines<R> {
+    /// Looks for a byte-order mark and takes it out.
+    pub fn new(mut input: R) -> io::Result<Lines<R>> {
+        let (encoding, length) = Encoding::by_mark(input.fill_buf()?).unwrap_or((Encoding::Utf8, 0));
+        input.consume(length);
+        Ok(Lines { input, encoding, after_return: false })
+    }
+}
+
+impl<R: BufRead> Iterator for Lines<R> {
+    type Item = io::Result<Vec<u8>>;
+
+    fn next(&mut self) -> Option<io::Result<Vec<u8>>> {
+        match self.encoding {
+            Encoding::Utf8 => read_line(&mut self.input, &mut self.after_return).transpose(),
+            Encoding::Utf16(unit) => read_utf16_line(&mut self.input, unit, &mut self.after_return).transpose(),
+        }
+    }
 }
 
 /// A line that ends with `\n`, `\r` or both. A `\n` behind a `\r` is left for the next call,

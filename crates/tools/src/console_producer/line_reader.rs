@@ -17,7 +17,6 @@ pub struct LineReader {
     headers_key_separator: String,
     null_marker: Option<String>,
     line_number: u64,
-    template: Option<ProducerRecord>,
 }
 
 impl LineReader {
@@ -51,13 +50,7 @@ impl LineReader {
             headers_key_separator,
             null_marker: properties.raw("null.marker").map(str::to_owned),
             line_number: 0,
-            template: None,
         })
-    }
-
-    /// Gives all records the key, headers and partition of `template`, and skips blank lines.
-    pub fn with_template(self, template: ProducerRecord) -> LineReader {
-        LineReader { template: Some(template), ..self }
     }
 
     pub fn has_keys(&self) -> bool {
@@ -80,13 +73,18 @@ impl LineReader {
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         match self.record_of(line) {
             Err(_) if line.trim_ascii().is_empty() => Ok(None),
-            Ok(_) if self.template.is_some() && line.trim_ascii().is_empty() && !self.is_null(line) => Ok(None),
             record => record.map(Some),
         }
     }
 
+    /// Like [`parse`](LineReader::parse), for a caller that skips lines.
+    pub fn parse_numbered(&mut self, number: usize, line: &[u8]) -> Result<Option<ProducerRecord>, Failure> {
+        self.line_number = number.saturating_sub(1) as u64;
+        self.parse(line)
+    }
+
     fn record_of(&self, line: &[u8]) -> Result<ProducerRecord, Failure> {
-        let mut record = self.template.clone().unwrap_or_default();
+        let mut record = ProducerRecord::default();
         let mut rest = line;
         if self.parse_headers
             && let Some(headers) = self.cut(&mut rest, &self.headers_delimiter, "headers delimiter", line)?

@@ -14,6 +14,7 @@ use raftsman_types::ErrorCode;
 
 pub use arguments::ProducerArguments;
 pub use encoder::Encoder;
+pub use input::Lines;
 pub use line_reader::LineReader;
 
 use crate::failure::Failure;
@@ -42,49 +43,19 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
             encoder.prepare().await?;
         }
         report_unreachable(&client);
-        send_input(Producer::new(client, options), topic, arguments.sync, reader, encoder).await.1
+        let mut sender = Sender::new(Producer::new(client, options), arguments.sync);
+        let mut signals = EndSignals::listen()?;
+        let outcome = send_lines(&mut sender, topic, reader, encoder, &mut signals).await;
+        sender.finish(outcome).await.1
     })
 }
 
-/// Sends the lines of standard input. Returns the number of written records even after an invalid line.
-pub async fn send_input(
-    producer: Producer,
-    topic: Arc<str>,
-    is_sync: bool,
-    reader: LineReader,
-    encoder: Option<Encoder>,
-) -> (usize, Result<ExitCode, Failure>) {
-    let mut signals = match EndSignals::listen() {
-        Ok(signals) => signals,
-        Err(failure) => return (0, Err(failure)),
-    };
-    let mut sent = Sent::default();
-    let ended = send_lines(&producer, topic, is_sync, reader, encoder, &mut signals, &mut sent).await;
-    // Closing sends the remaining records without waiting for linger.ms.
-    producer.close().await;
-    for delivery in sent.unsettled {
-        sent.failures.settle(delivery).await;
-    }
-    let failed = sent.failures.finish();
-    // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
-    (sent.count - failed, ended.map(|code| if failed == 0 { code } else { ExitCode::FAILURE }))
-}
-
-#[derive(Default)]
-struct Sent {
-    count: usize,
-    unsettled: VecDeque<Delivery>,
-    failures: Failures,
-}
-
 async fn send_lines(
-    producer: &Producer,
+    sender: &mut Sender,
     topic: Arc<str>,
-    is_sync: bool,
     mut reader: LineReader,
     mut encoder: Option<Encoder>,
     signals: &mut EndSignals,
-    Sent { count, unsettled, failures }: &mut Sent,
 ) -> Result<ExitCode, Failure> {
     let mut lines = input::read_standard_input();
     let (mut interrupted, mut exit_code) = (std::pin::pin!(signals.received()), None);
@@ -107,21 +78,51 @@ async fn send_lines(
         };
         let in_line = |why| Failure::Message(format!("line {}: {why}", reader.line_number()));
         let Some(parsed) = parsed.map_err(in_line)? else { continue };
-        let record = ProducerRecord { topic: topic.clone(), ..parsed };
-        let delivery = producer.send(record).await?;
-        *count += 1;
-        if is_sync {
-            failures.settle(delivery).await;
-            continue;
-        }
-        unsettled.push_back(delivery);
-        if unsettled.len() > UNSETTLED
-            && let Some(oldest) = unsettled.pop_front()
-        {
-            failures.settle(oldest).await;
-        }
+        sender.send(ProducerRecord { topic: topic.clone(), ..parsed }).await?;
     }
     Ok(exit_code.map_or(ExitCode::SUCCESS, ExitCode::from))
+}
+
+/// A producer that counts its records and reports those that fail.
+pub struct Sender {
+    producer: Producer,
+    is_sync: bool,
+    sent: usize,
+    unsettled: VecDeque<Delivery>,
+    failures: Failures,
+}
+
+impl Sender {
+    pub fn new(producer: Producer, is_sync: bool) -> Sender {
+        Sender { producer, is_sync, sent: 0, unsettled: VecDeque::new(), failures: Failures::default() }
+    }
+
+    pub fn sent(&self) -> usize {
+        self.sent
+    }
+
+    pub async fn send(&mut self, record: ProducerRecord) -> Result<(), Failure> {
+        self.unsettled.push_back(self.producer.send(record).await?);
+        self.sent += 1;
+        if (self.is_sync || self.unsettled.len() > UNSETTLED)
+            && let Some(oldest) = self.unsettled.pop_front()
+        {
+            self.failures.settle(oldest).await;
+        }
+        Ok(())
+    }
+
+    /// Waits for all records. Returns the number of written ones even if `outcome` is a failure.
+    pub async fn finish(mut self, outcome: Result<ExitCode, Failure>) -> (usize, Result<ExitCode, Failure>) {
+        // Closing sends the remaining records without waiting for linger.ms.
+        self.producer.close().await;
+        for delivery in self.unsettled {
+            self.failures.settle(delivery).await;
+        }
+        let failed = self.failures.finish();
+        // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
+        (self.sent - failed, outcome.map(|code| if failed == 0 { code } else { ExitCode::FAILURE }))
+    }
 }
 
 /// Records that were not written. One reason is often that of a whole batch, so it is printed once.

@@ -1,10 +1,9 @@
-//! A decoded record, for the filter and the output of `raftsman consume`.
+//! A decoded record, for the filter and the table of `raftsman consume`.
 
-use base64::prelude::{BASE64_STANDARD, Engine};
 use raftsman_client::ConsumerRecord;
-use raftsman_schemas::readable::fields::{as_json, headers_json, select_in_payload};
+use raftsman_client::scan::Status;
+use raftsman_schemas::readable::fields::{as_json, headers_json, select_in_payload, timestamp_json};
 use raftsman_schemas::readable::{FieldPath, Primitive, Root, connect, timestamp_text};
-use serde_json::Value;
 
 use crate::dialog::printable;
 
@@ -16,7 +15,9 @@ pub enum Data<'a> {
     Decoded(&'static str, String),
 }
 
-const CONNECT: &str = "connect";
+pub const CONNECT: &str = "connect";
+pub const PRIMITIVE: &str = "primitive";
+pub const SCHEMA: &str = "schema";
 
 impl<'a> Data<'a> {
     pub fn stored(bytes: Option<&'a [u8]>) -> Data<'a> {
@@ -27,7 +28,7 @@ impl<'a> Data<'a> {
     pub fn without_schema(bytes: Option<&'a [u8]>, is_key: bool) -> Data<'a> {
         let Some(bytes) = bytes else { return Data::Null };
         match Primitive::guess(bytes).filter(|_| is_key).and_then(|format| format.decode(bytes).ok()) {
-            Some(json) => Data::Decoded("primitive", json),
+            Some(json) => Data::Decoded(PRIMITIVE, json),
             None => connect::decode(bytes).map_or(Data::Stored(bytes), |json| Data::Decoded(CONNECT, json)),
         }
     }
@@ -40,20 +41,11 @@ impl<'a> Data<'a> {
         }
     }
 
-    /// The encoding and one line of JSON. The JSON is not parsed again, which would round its numbers.
-    fn json(&self) -> (&'static str, String) {
-        let (encoding, json) = match self {
-            Data::Null => ("null", "null".to_owned()),
-            Data::Decoded(encoding, json) => (*encoding, json.clone()),
-            Data::Stored(bytes) => match str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) {
-                None => ("base64", Value::from(BASE64_STANDARD.encode(bytes)).to_string()),
-                Some(text) => match as_json(bytes) {
-                    json if json.trim_start().starts_with(['{', '[']) => ("json", json),
-                    _ => ("text", Value::from(text).to_string()),
-                },
-            },
-        };
-        (encoding, json.replace(['\n', '\r'], " "))
+    /// Keeps line breaks and tabs, and escapes whatever could control a terminal.
+    pub fn for_terminal(&self) -> String {
+        let Ok(text) = str::from_utf8(self.bytes()) else { return self.cell() };
+        let line = |line: &str| Vec::from_iter(line.split('\t').map(printable)).join("\t");
+        Vec::from_iter(text.replace("\r\n", "\n").split('\n').map(line)).join("\n")
     }
 
     fn cell(&self) -> String {
@@ -67,17 +59,25 @@ impl<'a> Data<'a> {
 
 pub struct DecodedRecord<'a> {
     pub record: &'a ConsumerRecord,
+    pub status: Status,
     pub key: Data<'a>,
     pub value: Data<'a>,
 }
 
-impl DecodedRecord<'_> {
+impl<'a> DecodedRecord<'a> {
+    /// Decodes nothing, and so needs no registry.
+    pub fn stored(record: &'a ConsumerRecord, status: Status) -> DecodedRecord<'a> {
+        let (key, value) = (Data::stored(record.key.as_deref()), Data::stored(record.value.as_deref()));
+        DecodedRecord { record, status, key, value }
+    }
+
     /// Calls `visit` with the JSON of each value at a path.
     pub fn select(&self, path: &FieldPath, visit: &mut dyn FnMut(&str)) {
         let data = match path.root {
             Root::Key => &self.key,
             Root::Value => &self.value,
             Root::Headers => return path.select(&headers_json(&self.record.headers), visit),
+            Root::Timestamp => return path.select(&timestamp_json(self.record.timestamp_ms), visit),
         };
         match data {
             Data::Decoded(CONNECT, json) => select_in_payload(path, json, visit),
@@ -86,38 +86,35 @@ impl DecodedRecord<'_> {
         }
     }
 
-    pub fn json(&self) -> String {
-        let ConsumerRecord { topic, partition, offset, timestamp_ms, headers, .. } = self.record;
-        let members = |name: &str, data: &Data<'_>| {
-            let (encoding, json) = data.json();
-            format!(r#""{name}":{json},"{name}_encoding":"{encoding}""#)
-        };
-        let headers = headers.iter().map(|(name, value)| {
-            format!(r#"{{"name":{},{}}}"#, Value::from(&**name), members("value", &Data::stored(value.as_deref())))
-        });
-        let place = format!(r#""topic":{},"partition":{partition},"offset":{offset}"#, Value::from(&**topic));
-        format!(
-            r#"{{{place},"timestamp_ms":{timestamp_ms},{},{},"headers":[{}]}}"#,
-            members("key", &self.key),
-            members("value", &self.value),
-            Vec::from_iter(headers).join(",")
-        )
+    /// What a record that is not committed is marked with.
+    pub fn mark(&self) -> Option<&'static str> {
+        match self.status {
+            Status::Committed => None,
+            Status::Aborted => Some("aborted"),
+            Status::HeldBack => Some("pending"),
+        }
     }
 
     pub fn row(&self) -> String {
-        let ConsumerRecord { partition, offset, timestamp_ms, .. } = self.record;
+        let ConsumerRecord { partition, offset, timestamp_ms, headers, .. } = self.record;
         let time = timestamp_text(*timestamp_ms).filter(|_| *timestamp_ms >= 0).unwrap_or_else(|| "-".to_owned());
-        row([&partition.to_string(), &offset.to_string(), &time, &self.key.cell(), &self.value.cell()])
+        let headers = headers
+            .iter()
+            .map(|(name, value)| format!("{}={}", printable(name), Data::stored(value.as_deref()).cell()));
+        let cells = [&*partition.to_string(), &offset.to_string(), &time, &self.key.cell(), &self.value.cell()];
+        let mark = self.mark().map(|mark| format!("  ({mark})")).unwrap_or_default();
+        row(cells, &Vec::from_iter(headers).join(",")) + &mark
     }
 }
 
-pub fn titles() -> String {
-    row(["PARTITION", "OFFSET", "TIMESTAMP", "KEY", "VALUE"])
+pub fn titles(has_headers: bool) -> String {
+    row(["PARTITION", "OFFSET", "TIMESTAMP", "KEY", "VALUE"], if has_headers { "HEADERS" } else { "" })
 }
 
 /// The widths are fixed, because rows are printed as they arrive.
-fn row([partition, offset, time, key, value]: [&str; 5]) -> String {
-    format!("{partition:9}  {offset:8}  {time:24}  {key:8}  {value}")
+fn row([partition, offset, time, key, value]: [&str; 5], headers: &str) -> String {
+    let start = format!("{partition:9}  {offset:8}  {time:24}  {key:8}");
+    if headers.is_empty() { format!("{start}  {value}") } else { format!("{start}  {value:32}  {headers}") }
 }
 
 #[cfg(test)]
@@ -125,16 +122,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn data_takes_one_line_and_loses_nothing() {
-        for (bytes, encoding, json, cell) in [
-            (&b"{\n\"n\":1.10}"[..], "json", "{ \"n\":1.10}", "{\\n\"n\":1.10}"),
-            (b"12", "text", "\"12\"", "12"),
-            (b"\x1b[m", "text", "\"\\u001b[m\"", "\\u{1b}[m"),
-            (b"\xff\0", "base64", "\"/wA=\"", "\\xff\\x00"),
-            (b"\0\0\0\x07", "primitive", "7", "7"),
+    fn no_data_controls_the_terminal() {
+        for (bytes, cell, alone) in [
+            (&b"{\r\n\t\"n\":1}"[..], "{\\r\\n\\t\"n\":1}", "{\n\t\"n\":1}"),
+            ("\x1b[m\r\u{9b}".as_bytes(), "\\u{1b}[m\\r\\u{9b}", "\\u{1b}[m\\r\\u{9b}"),
+            (b"\xff\x1b", "\\xff\\x1b", "\\xff\\x1b"),
+            (b"\0\0\0\x07", "7", "7"),
         ] {
             let data = Data::without_schema(Some(bytes), true);
-            assert_eq!((data.json(), data.cell().as_str()), ((encoding, json.to_owned()), cell));
+            assert_eq!((data.cell().as_str(), data.for_terminal().as_str()), (cell, alone));
         }
     }
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::find_partitions;
 use super::groups::{check_inactive, find};
-use super::position::position;
+use super::position::{plan, position};
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
 use crate::output::{complain, count};
@@ -16,8 +16,8 @@ use crate::output::{complain, count};
 #[derive(Debug, Args)]
 pub struct Reset {
     group: String,
-    /// start, end, an offset (42), a shift (-5, +5), an age (-10m, -2h, -7d), or a time
-    /// (2025-05-17T08:30, in UTC unless it has a zone).
+    /// start, end, an offset (42), a shift (-5, +5), an age (-10m, -2h, -7d), a time
+    /// (2025-05-17T08:30, in UTC unless it has a zone), or a Unix time (@1747470600).
     #[arg(long, value_name = "POSITION", value_parser = position, allow_hyphen_values = true)]
     to: ResetTo,
     /// Reset these topics. By default, all topics for which the group has offsets.
@@ -49,7 +49,10 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
         Some(group) if !arguments.dry_run => check_inactive(group)?,
         Some(_) => {}
     }
-    let plan = client.plan_reset(partitions, arguments.to, &current).await?;
+    let (plan, beyond) = plan(client, partitions, arguments.to, &current).await?;
+    if let Some(why) = beyond {
+        return Err(Failure::Message(format!("{why}. Nothing was changed; `--to end` skips all records")));
+    }
     let rows = plan.iter().map(|(at, (offset, adjustment))| {
         json!({
             "topic": &*at.topic,

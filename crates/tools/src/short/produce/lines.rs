@@ -1,0 +1,219 @@
+//! Input without a flag for its format: lines, or JSON objects that span lines. Anything else that line breaks would
+//! cut into pieces is rejected.
+
+use std::io::{self, BufRead, Read};
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::input::Input;
+use super::reader::Reader;
+use crate::console_producer::Lines;
+use crate::short::record_line::is_record_line;
+
+/// An object that has not ended by then is taken for a mistake.
+const MAX_OBJECT_BYTES: usize = 128 << 20;
+/// How many lines may show that the input is no list of lines.
+const HEAD_LINES: usize = 6;
+const REMEDY: &str = "add --whole-file to send it as one record, or --lines to send each line";
+const ARRAY_REMEDY: &str = "add --json-array to send each item, or --whole-file to send it as one record";
+
+pub fn unreadable(error: io::Error) -> String {
+    format!("cannot read the input: {error}")
+}
+
+/// Calls `emit` with the number of each record's first line, and its text.
+pub fn read(
+    input: &Input,
+    reader: &Reader,
+    emit: &mut dyn FnMut(usize, &[u8]) -> Result<(), String>,
+) -> Result<(), String> {
+    let mut bytes = input.open().map_err(unreadable)?;
+    let head = bytes.fill_buf().map_err(unreadable)?;
+    if head.is_empty() {
+        return Ok(());
+    }
+    let head = Lines::new(head).and_then(|lines| lines.collect::<io::Result<Vec<_>>>()).map_err(unreadable)?;
+    let separator = reader.key_separator.as_deref();
+    if !reader.lines && is_binary(&head.concat(), separator.unwrap_or_default().as_bytes()) {
+        return emit(1, &only_line(bytes, input.is_stream())?);
+    }
+    let mut may_be_json = !reader.lines && separator.is_none();
+    if may_be_json {
+        check_head(input, &head)?;
+    }
+    let mut texts = Texts::new(bytes)?;
+    let (mut is_first, mut is_indented) = (true, false);
+    while let Some(mut line) = texts.next_line()? {
+        let (number, trimmed) = (texts.number, line.trim_ascii());
+        let is_null = reader.null_marker.as_ref().is_some_and(|marker| marker.as_bytes() == line);
+        if trimmed.is_empty() && !is_null {
+            continue;
+        }
+        // Among objects of one line each, a broken one stays a line.
+        let opens = may_be_json && if is_first || is_indented { is_open_json(trimmed) } else { trimmed == b"{" };
+        if opens && let Some(json) = texts.complete_json(line.clone())? {
+            (line, is_indented) = (json.into_bytes(), true);
+        } else if is_indented && !is_null && serde_json::from_slice::<IgnoredAny>(&line).is_err() {
+            return Err(format!("line {number}: it follows indented JSON, but is not JSON; {REMEDY}"));
+        }
+        may_be_json &= is_indented || is_null || line.trim_ascii_start().starts_with(b"{");
+        is_first = false;
+        emit(number, &line)?;
+    }
+    Ok(())
+}
+
+/// Text can have terminal codes, the separators of FIX and HL7, or an encoding such as Latin-1, but not both.
+fn is_binary(bytes: &[u8], separator: &[u8]) -> bool {
+    let is_utf8 = str::from_utf8(bytes).err().is_none_or(|error| error.error_len().is_none());
+    bytes.iter().filter(|byte| !separator.contains(byte)).any(|byte| match byte {
+        0 | 2..=6 | 0x10..=0x19 => true,
+        1 | 7 | 8 | 0x0b | 0x0e | 0x0f | 0x1c..=0x1f => !is_utf8,
+        _ => false,
+    })
+}
+
+/// Binary data is a record only if no line break cuts it. In a pipe, `echo` may have added one at the end.
+fn only_line(mut bytes: impl BufRead, is_stream: bool) -> Result<Vec<u8>, String> {
+    let mut line = Vec::new();
+    bytes.read_until(b'\n', &mut line).map_err(unreadable)?;
+    let has_more = line.ends_with(b"\n") && !bytes.fill_buf().map_err(unreadable)?.is_empty();
+    line.pop_if(|last| is_stream && *last == b'\n');
+    if has_more || line.contains(&b'\n') || line.contains(&b'\r') {
+        return Err(format!("the input is binary, and has line breaks; {REMEDY}. If it is text, save it as UTF-8"));
+    }
+    Ok(line)
+}
+
+/// Rejects the kinds of files whose lines are not meant as records.
+fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
+    let lines = head.iter().filter(|line| !line.trim_ascii().is_empty()).take(HEAD_LINES);
+    let lines = Vec::from_iter(lines.map(|line| String::from_utf8_lossy(line)));
+    let Some(first) = lines.first().map(|line| line.trim()) else { return Ok(()) };
+    let is_indented = |line: &str| line.starts_with([' ', '\t']);
+    let opens = |pair: &[std::borrow::Cow<'_, str>]| {
+        matches!(pair[0].trim_end(), "{" | "[") && pair[1].trim_start().starts_with(['"', '{'])
+    };
+    let second = lines.get(1).map(|line| &**line);
+    let why = if input.has_extension(&["csv", "tsv"]) {
+        return Err("add --csv to send each row as a JSON object, or --lines to send each line as it is".to_owned());
+    } else if input.has_extension(&["json"]) && first.starts_with('[') && second.is_none() {
+        return Err(format!("this is a JSON array; {ARRAY_REMEDY}"));
+    } else if is_record_line(first) {
+        return Err("this is the output of `consume --json`; add --records to copy the records, or --lines".to_owned());
+    } else if !first.starts_with(['{', '[']) && lines.windows(2).any(opens) {
+        "the input has other text above indented JSON; remove that text, or"
+    } else if first.starts_with(['{', '['])
+        && first.ends_with(',')
+        && !is_open_json(first.as_bytes())
+        && second.is_some_and(|second| is_indented(second) || input.has_extension(&["json"]))
+    {
+        "the input looks like indented JSON, but is not valid; correct it, or"
+    } else if first.starts_with('<')
+        && second.is_some_and(|second| first.ends_with("?>") || (is_indented(second) && second.trim().starts_with('<')))
+    {
+        "the input is XML that spans lines;"
+    } else {
+        return Ok(());
+    };
+    Err(format!("{why} {REMEDY}"))
+}
+
+/// Whether the line is the valid start of an object or array.
+fn is_open_json(line: &[u8]) -> bool {
+    matches!(line.first(), Some(b'{' | b'[')) && serde_json::from_slice::<IgnoredAny>(line).is_err_and(|it| it.is_eof())
+}
+
+/// Removes the white space between tokens, so that indentation and line ends do not reach the record.
+pub fn compact(json: &str) -> String {
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    let keeps = |character: &char| {
+        is_quoted ^= *character == '"' && !is_escaped;
+        is_escaped = *character == '\\' && !is_escaped;
+        is_quoted || !character.is_ascii_whitespace()
+    };
+    json.chars().filter(keeps).collect()
+}
+
+/// Numbered lines.
+pub struct Texts {
+    lines: Lines<Box<dyn BufRead>>,
+    /// Of the line that was read last.
+    pub number: usize,
+}
+
+impl Texts {
+    pub fn of(input: &Input) -> Result<Texts, String> {
+        Texts::new(input.open().map_err(unreadable)?)
+    }
+
+    fn new(bytes: Box<dyn BufRead>) -> Result<Texts, String> {
+        Ok(Texts { lines: Lines::new(bytes).map_err(unreadable)?, number: 0 })
+    }
+
+    fn next_line(&mut self) -> Result<Option<Vec<u8>>, String> {
+        self.number += 1;
+        self.lines.next().transpose().map_err(unreadable)
+    }
+
+    pub fn next_text(&mut self) -> Result<Option<String>, String> {
+        self.next_line()?.map(|line| text(line, self.number)).transpose()
+    }
+
+    /// Reads the rest of the object that `first` opens, and returns it as one line. `None` if the input has no more text.
+    pub fn complete_json(&mut self, first: Vec<u8>) -> Result<Option<String>, String> {
+        let (number, length) = (self.number, first.len());
+        let is_array = first.trim_ascii_start().starts_with(b"[");
+        let limit = if is_array { length } else { MAX_OBJECT_BYTES };
+        let mut rest = Continued { texts: self, text: first, position: 0, limit };
+        let parsed = IgnoredAny::deserialize(&mut serde_json::Deserializer::from_reader(&mut rest));
+        let Continued { text: json, position, .. } = rest;
+        let invalid = |why: &str| Err(format!("the JSON that starts in line {number} is not valid: {why}; {REMEDY}"));
+        match parsed {
+            _ if json[length..].trim_ascii().is_empty() => Ok(None),
+            _ if is_array => Err(format!("line {number}: this is a JSON array; {ARRAY_REMEDY}")),
+            Ok(_) if json[position..].trim_ascii().is_empty() => Ok(Some(compact(&text(json, number)?))),
+            Ok(_) => invalid(&format!("text follows it in line {}", self.number)),
+            Err(error) if error.is_eof() => invalid("it does not end"),
+            Err(error) if error.is_io() => invalid(&error.to_string()),
+            Err(error) => {
+                let message = error.to_string();
+                invalid(&format!("{} in line {}", message.split(" at line").next().unwrap_or_default(), self.number))
+            }
+        }
+    }
+}
+
+/// There is no telling which code page other bytes belong to.
+fn text(bytes: Vec<u8>, number: usize) -> Result<String, String> {
+    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    text.ok_or_else(|| {
+        format!("line {number}: the text is not UTF-8; save the file as UTF-8 (in Excel, \"CSV UTF-8\")")
+    })
+}
+
+/// Gives a parser one line at a time, so that it never waits for input beyond the end of its value.
+struct Continued<'a> {
+    texts: &'a mut Texts,
+    text: Vec<u8>,
+    position: usize,
+    /// No line is added to more text than this.
+    limit: usize,
+}
+
+impl Read for Continued<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.position == self.text.len() {
+            if self.text.trim_ascii_end().len() > self.limit {
+                return Err(io::Error::other("it is too large"));
+            }
+            let Some(line) = self.texts.next_line().map_err(io::Error::other)? else { return Ok(0) };
+            self.text.push(b'\n');
+            self.text.extend(line);
+        }
+        let length = (&self.text[self.position..]).read(buffer)?;
+        self.position += length;
+        Ok(length)
+    }
+}

@@ -1,0 +1,262 @@
+//! `raftsman produce`: records from files or standard input, with the topic's schemas.
+//!
+//! `input` opens the files. `reader` turns them into drafts, with `lines` and `table` for those formats. `schemas`
+//! encodes a draft, and `placement` chooses its partition. Input that can be read twice is checked first.
+
+mod input;
+mod lines;
+mod placement;
+mod reader;
+mod schemas;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::io::{IsTerminal, stdin};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use raftsman_client::{Client, ConsumerRecord, Partitioner, Producer, ProducerRecord};
+use raftsman_types::ErrorCode;
+use serde_json::json;
+use tokio::sync::mpsc::Receiver;
+use tokio::time::{Instant, timeout_at};
+
+use super::progress::Progress;
+use super::{ClientArguments, find_partitions};
+use crate::console_producer::Sender;
+use crate::dialog::Format;
+use crate::failure::Failure;
+use crate::kafka::{block_on, report_unreachable};
+use crate::output::{complain, count, say};
+use crate::signals::EndSignals;
+use input::Input;
+use placement::{Placement, PlacementArguments};
+use reader::{Draft, Reader};
+use schemas::Schemas;
+
+/// How long and how far a pipe is read before its first record is sent.
+const LOOKAHEAD: Duration = Duration::from_millis(200);
+const LOOKAHEAD_RECORDS: usize = 1_000;
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = r#"By default, each line that is not blank becomes a record, and so does each indented JSON object.
+Files are checked before anything is written.
+
+If the registry has the subject TOPIC-value or TOPIC-key, the input is JSON, and is encoded
+with the subject's latest Avro, Protobuf or JSON schema. `raftsman schemas` registers one.
+
+Examples:
+  echo hello | raftsman produce greetings
+  echo '{"id": 1, "total": 250}' | raftsman produce orders -k a -H source=shop
+  raftsman produce orders order-1.json order-2.json
+  raftsman produce orders --csv orders.csv --key-field id
+  raftsman produce images --whole-file logo.png
+  raftsman consume orders --json | raftsman produce orders-copy --records
+  raftsman produce prices --key-separator : < prices.txt
+  echo NULL | raftsman produce prices -k apple --null-marker NULL"#
+)]
+pub struct Arguments {
+    /// The topic.
+    topic: String,
+    /// The files to read. By default, and for -, standard input.
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Send the input as it is, even if the topic has a schema.
+    #[arg(long)]
+    raw: bool,
+    #[command(flatten)]
+    format: Format,
+    #[command(flatten)]
+    reader: Reader,
+    #[command(flatten)]
+    placement: PlacementArguments,
+    #[command(flatten)]
+    client: ClientArguments,
+}
+
+impl Arguments {
+    /// clap waives `requires` if another flag conflicts with the required one.
+    fn check(&self) -> Result<(), Failure> {
+        let Reader { csv, records, table, .. } = &self.reader;
+        if !csv && (table.delimiter.is_some() || table.decimal_mark.is_some() || !table.text_column.is_empty()) {
+            return Err(Failure::Usage("--delimiter, --decimal-mark and --text-column need --csv".to_owned()));
+        }
+        if !records && self.placement.keep_partitions {
+            return Err(Failure::Usage("--keep-partitions needs --records".to_owned()));
+        }
+        Ok(())
+    }
+}
+
+pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
+    arguments.check()?;
+    let topic = arguments.topic.as_str();
+    let inputs = Input::all(&arguments.files)?;
+    let target = arguments.client.resolve()?;
+    let properties = target.properties(&arguments.client.command_property)?;
+    let (mut client_options, options) = properties.producer_options("raftsman-produce")?;
+    client_options.allow_auto_topic_creation = false;
+    properties.reject_transactions()?;
+    properties.warn_of_unused("the producer");
+    let has_class = options.partitioner != Partitioner::ByKey || properties.get("partitioner.class").is_some();
+    if has_class && arguments.placement.partitioner.is_some() {
+        return Err(Failure::Usage("--partitioner and the partitioner.* properties exclude each other".to_owned()));
+    }
+    block_on(async {
+        let client = target.connect(client_options).await?;
+        let partitions = find_partitions(&client, topic, &[]).await?.len() as i32;
+        if let Some(partition) = arguments.placement.partition {
+            find_partitions(&client, topic, &[partition]).await?;
+        }
+        let mut schemas = Schemas::new(arguments, &target, &client);
+        // Exact copies need no registry.
+        if !arguments.reader.records {
+            schemas.look_up().await?;
+        }
+        let reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
+        let is_typed = inputs.iter().any(Input::is_standard_input) && stdin().is_terminal();
+        if is_typed {
+            complain!(
+                "{} Ctrl-D ends the input.",
+                if reader.streams() { "Type one record per line." } else { "Type the data." }
+            );
+        }
+        report_unreachable(&client);
+        let mut run = Run {
+            topic: topic.into(),
+            reader,
+            schemas,
+            placement: Placement::new(&arguments.placement, topic, partitions, &client, has_class),
+            progress: Progress::new(!is_typed),
+            aborted: 0,
+        };
+        let mut sender = Sender::new(Producer::new(client.clone(), options), false);
+        let mut signals = None;
+        let outcome = run.produce(inputs, &mut sender, &mut signals).await;
+        run.progress.clear();
+        let (written, outcome) = sender.finish(outcome).await;
+        run.report(written, arguments.format);
+        outcome
+    })
+}
+
+struct Run<'a> {
+    topic: Arc<str>,
+    reader: Reader,
+    schemas: Schemas<'a>,
+    placement: Placement<'a>,
+    progress: Progress,
+    /// The lines that were skipped because they are marked as aborted.
+    aborted: usize,
+}
+
+impl Run<'_> {
+    /// Sets `signals` when the first record can be sent, so that a signal does not cut the final flush short.
+    async fn produce(
+        &mut self,
+        mut inputs: Vec<Input>,
+        sender: &mut Sender,
+        signals: &mut Option<EndSignals>,
+    ) -> Result<ExitCode, Failure> {
+        if !self.reader.streams() {
+            inputs = Input::load_streams(inputs).await?;
+        }
+        let files = Vec::from_iter(inputs.iter().filter(|input| !input.is_stream()).cloned());
+        let has_streams = files.len() < inputs.len();
+        let total = self.check(files).await?;
+        let of_total = if has_streams { String::new() } else { format!(" of {total}") };
+        let mut drafts = self.reader.start(inputs);
+        let mut interrupted = std::pin::pin!(signals.insert(EndSignals::listen()?).received());
+        let (mut ahead, mut exit_code) = (Vec::new(), None);
+        tokio::select! {
+            looked = look_ahead(&mut drafts, &mut ahead) => looked?,
+            signal = &mut interrupted => exit_code = Some(signal.exit_code),
+        }
+        self.placement.learn_from_copies(&ahead);
+        let mut ahead = ahead.into_iter();
+        loop {
+            if exit_code.is_some() {
+                // Records that have been read already are still sent.
+                drafts.close();
+            }
+            let draft = match ahead.next() {
+                Some(draft) => draft,
+                None => tokio::select! {
+                    draft = drafts.recv() => match draft {
+                        Some(draft) => draft?,
+                        None => return Ok(exit_code.map_or(ExitCode::SUCCESS, ExitCode::from)),
+                    },
+                    signal = &mut interrupted, if exit_code.is_none() => {
+                        exit_code = Some(signal.exit_code);
+                        continue;
+                    }
+                },
+            };
+            if draft.is_aborted {
+                self.aborted += 1;
+                continue;
+            }
+            let mut record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
+            record.partition = self.placement.partition(&record).await?;
+            sender.send(record).await?;
+            self.progress.show(|| format!("Sent {}{of_total} records", sender.sent()));
+        }
+    }
+
+    /// Reads and encodes all records of the files without sending them, and returns their number.
+    async fn check(&mut self, files: Vec<Input>) -> Result<usize, Failure> {
+        let (mut drafts, mut total) = (self.reader.start(files), 0);
+        while let Some(draft) = drafts.recv().await.transpose()? {
+            if draft.is_aborted {
+                continue;
+            }
+            let place = draft.place.clone();
+            let record = self.schemas.encode(draft).await?;
+            self.placement.check(&record).map_err(|why| place.failure(why))?;
+            total += 1;
+            self.progress.show(|| format!("Checked {total} records"));
+        }
+        Ok(total)
+    }
+
+    fn report(&self, written: usize, format: Format) {
+        if self.aborted > 0 {
+            complain!("WARN skipped {} of aborted transactions", count(self.aborted, "record"));
+        }
+        let (topic, schema_id) = (&*self.topic, self.schemas.value_schema_id());
+        if format.json {
+            return say!("{}", json!({ "topic": topic, "records": written, "value_schema_id": schema_id }));
+        }
+        let schema = match schema_id {
+            Some(id) => format!(", with schema {id}"),
+            None if self.reader.records => String::new(),
+            None => ", without a schema".to_owned(),
+        };
+        say!("Produced {} to {topic}{schema}.", count(written, "record"));
+    }
+}
+
+/// The topic's latest records, or none if the user may not read them.
+async fn readable_records(client: &Client, topic: &str) -> Result<Vec<ConsumerRecord>, Failure> {
+    match client.recent_records(topic, &[]).await {
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(Vec::new()),
+        recent => Ok(recent?),
+    }
+}
+
+/// Collects the first drafts. A pipe cannot be checked as a whole, but a mistake near its start still writes nothing.
+async fn look_ahead(drafts: &mut Receiver<Result<Draft, Failure>>, ahead: &mut Vec<Draft>) -> Result<(), Failure> {
+    ahead.extend(drafts.recv().await.transpose()?);
+    let deadline = Instant::now() + LOOKAHEAD;
+    while ahead.len() < LOOKAHEAD_RECORDS
+        && let Ok(Some(draft)) = timeout_at(deadline, drafts.recv()).await
+    {
+        ahead.push(draft?);
+    }
+    Ok(())
+}

@@ -1,0 +1,318 @@
+//! CSV with a header row. Each row becomes a JSON object, and each column has one type in all rows.
+
+use std::io::{self, Read};
+use std::sync::LazyLock;
+
+use clap::Args;
+use csv::{ReaderBuilder, StringRecord};
+use regex::Regex;
+use serde_json::Value;
+
+use super::input::Input;
+use super::lines::Texts;
+use super::reader::Reader;
+
+const DELIMITERS: [u8; 4] = *b",;\t|";
+/// The rows by which the delimiter is recognized.
+const SAMPLE_ROWS: usize = 20;
+/// A last row that no file has. If it ends up in a cell, a quote was not closed, which the parser does not report.
+const END: &str = "\0";
+const TITLE_HINT: &str = "the first row must name all columns, so remove any title above it";
+
+#[derive(Debug, Clone, Default, Args)]
+pub struct TableArguments {
+    /// The delimiter of --csv. By default, the comma, semicolon, tab or | is recognized.
+    #[arg(long, value_name = "CHARACTER", value_parser = delimiter)]
+    pub delimiter: Option<u8>,
+    /// The decimal mark of --csv: a comma or a point, for numbers such as 1.234,50 or 1,234.50.
+    #[arg(long, value_name = "MARK", value_parser = [",", "."], hide_possible_values = true)]
+    pub decimal_mark: Option<String>,
+    /// Keep this column of --csv as text, even if it looks like numbers; may be repeated.
+    #[arg(long, value_name = "NAME")]
+    pub text_column: Vec<String>,
+}
+
+fn delimiter(text: &str) -> Result<u8, &'static str> {
+    match text.as_bytes() {
+        b"tab" | b"\\t" => Ok(b'\t'),
+        [byte] if !b"\"\r\n".contains(byte) => Ok(*byte),
+        _ => Err("expected one ASCII character, or tab"),
+    }
+}
+
+/// Calls `emit` with the line number and the JSON of each row. The input is read several times.
+pub fn read(
+    input: &Input,
+    reader: &Reader,
+    emit: &mut dyn FnMut(usize, String) -> Result<(), String>,
+) -> Result<(), String> {
+    let delimiter = reader.table.delimiter.map_or_else(|| recognize_delimiter(input), Ok)?;
+    let mut rows = Rows::of(input, delimiter)?;
+    let Some((_, header)) = rows.next()? else { return Ok(()) };
+    let mut columns = columns(&header, reader)?;
+    let mut last = None;
+    while let Some((line, row)) = rows.next()? {
+        let in_line = |why| format!("line {line}: {why}");
+        check_row(&row, &header).map_err(in_line)?;
+        columns.iter_mut().for_each(|column| column.note(&row[column.index], line, reader));
+        last = Some((line, row));
+    }
+    if let Some((line, _)) = last.filter(|(_, row)| is_sum(row)) {
+        return Err(format!("line {line}: the last row looks like a sum of the others; remove it"));
+    }
+    columns.iter().try_for_each(|column| column.check(delimiter))?;
+    // Blanks around the names show that the file is padded for reading.
+    let is_padded = header.iter().skip(1).any(|name| name.starts_with(' '));
+    let mut rows = Rows::of(input, delimiter)?;
+    rows.next()?;
+    while let Some((line, row)) = rows.next()? {
+        let members = columns.iter().map(|column| {
+            let cell = row.get(column.index).unwrap_or_default();
+            let json = column.json(if is_padded { cell.trim() } else { cell }, reader);
+            format!("{}:{json}", Value::from(&*column.name))
+        });
+        emit(line, format!("{{{}}}", Vec::from_iter(members).join(",")))?;
+    }
+    Ok(())
+}
+
+fn recognize_delimiter(input: &Input) -> Result<u8, String> {
+    if let Some(&[named]) = Texts::of(input)?.next_text()?.as_deref().and_then(named_delimiter) {
+        return Ok(named);
+    }
+    let (mut in_header, mut in_all) = (Vec::new(), Vec::new());
+    for delimiter in DELIMITERS {
+        let (mut rows, mut widths) = (Rows::of(input, delimiter)?, Vec::new());
+        // With the right delimiter, the error comes up again.
+        while widths.len() < SAMPLE_ROWS
+            && let Ok(Some((_, row))) = rows.next()
+        {
+            widths.push(row.len());
+        }
+        if let [first @ (2..), rest @ ..] = &widths[..] {
+            if rest.iter().all(|width| width == first) { in_all.push(delimiter) } else { in_header.push(delimiter) }
+        } else if matches!(&widths[..], [1, second @ (2..), rest @ ..] if rest.iter().all(|width| width == second)) {
+            // A title above the header, which must not pass for the name of a single column.
+            in_header.push(delimiter);
+        }
+    }
+    match in_all[..] {
+        [] => Ok(in_header.first().copied().unwrap_or(b',')),
+        [delimiter] => Ok(delimiter),
+        [a, b, ..] => Err(format!("the delimiter may be {:?} or {:?}; add --delimiter", char::from(a), char::from(b))),
+    }
+}
+
+/// Excel's first line `sep=;`.
+fn named_delimiter(line: &str) -> Option<&[u8]> {
+    line.trim_matches('"').strip_prefix("sep=").map(str::as_bytes).filter(|rest| rest.len() == 1)
+}
+
+fn columns(header: &StringRecord, reader: &Reader) -> Result<Vec<Column>, String> {
+    let plain = |name: &str| name.replace('_', "").to_lowercase();
+    let mut columns: Vec<Column> = Vec::new();
+    for (index, name) in header.iter().map(str::trim).enumerate().filter(|(_, name)| !name.is_empty()) {
+        if columns.iter().any(|column| column.name == name) {
+            return Err(format!("two columns have the name {name:?}; rename one"));
+        }
+        if columns.is_empty() && number(name, None).is_some() {
+            return Err(format!(
+                "the first row starts with the number {name}; add a header row that names the columns"
+            ));
+        }
+        // Protobuf's user_name is userName in JSON.
+        let is_text = reader.table.text_column.iter().any(|text| text == name)
+            || reader.text_fields.iter().flatten().any(|field| plain(field) == plain(name));
+        let name = name.to_owned();
+        columns.push(Column {
+            index,
+            name,
+            is_text,
+            are_numbers: !is_text,
+            are_booleans: !is_text,
+            ..Column::default()
+        });
+    }
+    match reader.table.text_column.iter().find(|name| columns.iter().all(|column| column.name != **name)) {
+        Some(name) => Err(format!("--text-column {name} names no column")),
+        None => Ok(columns),
+    }
+}
+
+fn check_row(row: &StringRecord, header: &StringRecord) -> Result<(), String> {
+    let is_named = |index: usize| header.get(index).is_some_and(|name| !name.trim().is_empty());
+    if let Some(index) = (0..row.len()).find(|index| !is_named(*index) && !row[*index].trim().is_empty()) {
+        let remedy = "and put cells that contain the delimiter in quotes";
+        return Err(format!("column {} has no name; {TITLE_HINT}, {remedy}", index + 1));
+    }
+    if (row.len()..header.len()).any(is_named) {
+        return Err(format!("the row has {} of {} cells; complete or remove it", row.len(), header.len()));
+    }
+    if header.len() > 1 && row == header {
+        return Err("the header row is repeated; remove it, or name each file as an argument".to_owned());
+    }
+    Ok(())
+}
+
+/// Whether the row has a label such as `Total`, and otherwise only numbers and at least one empty cell.
+fn is_sum(row: &StringRecord) -> bool {
+    let mut cells = row.iter().map(str::trim).filter(|cell| !cell.is_empty());
+    let label = cells.next().unwrap_or_default().trim_end_matches(':').to_lowercase();
+    matches!(label.as_str(), "total" | "totals" | "grand total" | "sum")
+        && row.iter().any(|cell| cell.trim().is_empty())
+        && cells.all(|cell| !cell.contains(char::is_alphabetic))
+}
+
+#[derive(Debug, Default)]
+struct Column {
+    index: usize,
+    name: String,
+    /// By a flag or by the schema.
+    is_text: bool,
+    /// Whether all cells so far are empty or numbers in some notation.
+    are_numbers: bool,
+    are_booleans: bool,
+    /// The line and text of the first number that needs a decimal mark to be read.
+    localized: Option<(usize, String)>,
+    /// The same for a number such as 1.234, as long as no other cell shows that the point is a decimal mark.
+    like_thousands: Option<(usize, String)>,
+    has_decimal_point: bool,
+    /// How many more cells are numbers than not.
+    surplus_of_numbers: i64,
+    /// The first cell that is no number.
+    other: Option<(usize, String)>,
+    /// Whether a cell such as 0150 shows that the digits are no numbers.
+    has_codes: bool,
+}
+
+static LOCALIZED: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    [(r"\.", ","), (",", r"\.")].map(|(mark, group)| {
+        let grouped = format!("[1-9][0-9]{{0,2}}(?:[{group}'’ \u{a0}\u{202f}][0-9]{{3}})+");
+        Regex::new(&format!("^[-−]?(?:0|[1-9][0-9]*|{grouped})(?:{mark}[0-9]+)?$")).expect("the pattern is valid")
+    })
+});
+
+/// The cell as a JSON number. A leading zero or plus makes it a code, such as a postal code or a phone number.
+fn number(cell: &str, mark: Option<&str>) -> Option<String> {
+    if let Some(mark) = mark
+        && LOCALIZED[usize::from(mark == ",")].is_match(cell)
+    {
+        let digits =
+            cell.replace('−', "-").replace(|it: char| !it.is_ascii_digit() && it != '-' && !mark.contains(it), "");
+        return Some(digits.replace(',', "."));
+    }
+    // Without a point or a sign, 12e3 is more likely an ID.
+    let has_bare_exponent = cell.contains(['e', 'E']) && !cell.contains(['.', '+', '-']);
+    let is_json = !has_bare_exponent && serde_json::from_str::<serde_json::Number>(cell).is_ok();
+    (is_json && (mark != Some(",") || !cell.contains('.'))).then(|| cell.to_owned())
+}
+
+impl Column {
+    fn note(&mut self, cell: &str, line: usize, reader: &Reader) {
+        let (cell, mark) = (cell.trim(), reader.table.decimal_mark.as_deref());
+        if cell.is_empty() || reader.null_marker.as_deref() == Some(cell) {
+            return;
+        }
+        self.are_booleans &= cell.eq_ignore_ascii_case("true") || cell.eq_ignore_ascii_case("false");
+        if self.is_text {
+            return;
+        }
+        let example = || (line, cell.to_owned());
+        self.surplus_of_numbers += 1;
+        if number(cell, mark).is_none() {
+            // Groups of digits between plain blanks may be a phone number.
+            let has_mark = cell.contains(|it: char| !it.is_ascii_digit() && it != ' ' && it != '.');
+            if has_mark && LOCALIZED.iter().any(|pattern| pattern.is_match(cell)) {
+                self.localized.get_or_insert_with(example);
+                return;
+            }
+            self.are_numbers = false;
+            self.surplus_of_numbers -= 2;
+            self.has_codes |= cell.trim_start_matches('+').bytes().all(|byte| byte.is_ascii_digit());
+            self.other.get_or_insert_with(example);
+        } else if mark.is_none() && cell.contains('.') {
+            self.has_decimal_point |= !LOCALIZED[1].is_match(cell);
+            self.like_thousands.get_or_insert_with(example);
+        }
+    }
+
+    fn check(&self, delimiter: u8) -> Result<(), String> {
+        if let Some((line, cell)) = self.other.as_ref().filter(|_| self.surplus_of_numbers > 0 && !self.has_codes) {
+            return Err(format!(
+                "line {line}: the column {name:?} has numbers, but also {cell:?}; correct or remove the row, read the \
+                 cell as null with --null-marker, or add --text-column {name:?}",
+                name = self.name
+            ));
+        }
+        // Spreadsheets use the semicolon where the comma is the decimal mark.
+        let unclear = self.like_thousands.as_ref().filter(|_| delimiter == b';' && !self.has_decimal_point);
+        match self.localized.as_ref().or(unclear).filter(|_| self.are_numbers) {
+            None => Ok(()),
+            Some((line, cell)) => Err(format!(
+                "line {line}: the number {cell} depends on the locale; name the file's decimal mark with \
+                 --decimal-mark , or --decimal-mark . or keep it as text with --text-column {:?}",
+                self.name
+            )),
+        }
+    }
+
+    fn json(&self, cell: &str, reader: &Reader) -> String {
+        let trimmed = cell.trim();
+        // A schema's dates and enums have no empty text.
+        let is_text = self.is_text || !(self.are_numbers || self.are_booleans || reader.text_fields.is_some());
+        if reader.null_marker.as_deref() == Some(trimmed) || (trimmed.is_empty() && !is_text) {
+            "null".to_owned()
+        } else if self.are_booleans {
+            trimmed.to_ascii_lowercase()
+        } else {
+            let number = self.are_numbers.then(|| number(trimmed, reader.table.decimal_mark.as_deref())).flatten();
+            number.unwrap_or_else(|| Value::from(cell).to_string())
+        }
+    }
+}
+
+/// The rows that are not blank.
+struct Rows(csv::Reader<Decoded>);
+
+impl Rows {
+    fn of(input: &Input, delimiter: u8) -> Result<Rows, String> {
+        let text = Decoded { texts: Texts::of(input)?, line: io::Cursor::default(), has_ended: false };
+        Ok(Rows(ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(text)))
+    }
+
+    fn next(&mut self) -> Result<Option<(usize, StringRecord)>, String> {
+        let mut row = StringRecord::new();
+        while self.0.read_record(&mut row).map_err(|error| error.to_string())? && row.as_slice() != END {
+            let line = row.position().map_or(0, |position| position.line() as usize);
+            if row.as_slice().contains(END) {
+                return Err(format!("line {line}: a quote is not closed"));
+            }
+            if !row.as_slice().trim().is_empty() {
+                return Ok(Some((line, row)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// The input as UTF-8 with `\n` as line end, followed by [`END`].
+struct Decoded {
+    texts: Texts,
+    line: io::Cursor<String>,
+    has_ended: bool,
+}
+
+impl Read for Decoded {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.line.position() >= self.line.get_ref().len() as u64 && !self.has_ended {
+            let line = self.texts.next_text().map_err(io::Error::other)?;
+            self.has_ended = line.is_none();
+            let mut line = line.unwrap_or_else(|| END.to_owned());
+            if self.texts.number == 1 && named_delimiter(&line).is_some() {
+                line = " ".to_owned();
+            }
+            self.line = io::Cursor::new(line + "\n");
+        }
+        self.line.read(buffer)
+    }
+}

@@ -1,0 +1,214 @@
+//! Tables write `'` for `"`.
+
+use bytes::Bytes;
+use raftsman_client::scan::Status;
+use raftsman_client::{ConsumerRecord, ProducerRecord};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::input::Input;
+use super::reader::Reader;
+use crate::short::record::{Data, DecodedRecord, SCHEMA};
+use crate::short::record_line::{self, UsesSchema};
+
+fn read(reader: &Reader, bytes: &[u8]) -> Result<Vec<ProducerRecord>, String> {
+    let mut records = Vec::new();
+    let read = reader.read(&Input::loaded(bytes), &mut |draft| {
+        assert!(!draft.uses_schema.contains(&UsesSchema::Always));
+        records.push(draft.record);
+        Ok(())
+    });
+    read.map(|()| records).map_err(|failure| failure.to_string())
+}
+
+/// The records as `key=value` or `value`, joined by ` | `.
+fn shown(flags: &str, bytes: &[u8]) -> Result<String, String> {
+    let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).replace('"', "'");
+    let records = read(&crate::parse(flags.split_whitespace()), bytes)?.into_iter().map(|record| {
+        let key = record.key.as_ref().map(|key| text(key) + "=").unwrap_or_default();
+        key + &record.value.as_ref().map_or("tombstone".to_owned(), text)
+    });
+    Ok(Vec::from_iter(records).join(" | "))
+}
+
+/// The text as editors and spreadsheets save it.
+fn as_saved(text: &str) -> [Vec<u8>; 6] {
+    let windows = format!("\u{feff}{}\r\n\r\n", text.replace('\n', "\r\n"));
+    let utf16 = |unit: fn(u16) -> [u8; 2]| windows.encode_utf16().flat_map(unit).collect();
+    let (mac, with_end) = (text.replace('\n', "\r"), format!("{text}\n"));
+    [text.into(), with_end.into(), mac.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), windows.clone().into()]
+}
+
+#[test]
+fn files_give_the_same_records_however_they_were_saved() {
+    let orders =
+        "{'id':1,'city':'Köln','total':1250.50,'paid':true} | {'id':2,'city':'a, b','total':null,'paid':false}";
+    for (flags, text, expected) in [
+        ("", "a\n\n b \n[INFO] {\n}", "a |  b  | [INFO] { | }"),
+        ("", "{'a': 1}\n{'broken':\n[1, 2]", "{'a': 1} | {'broken': | [1, 2]"),
+        ("", "{'broken':", "{'broken':"),
+        ("", "{\n  'a b': 1.10,\n\n  'c': ['\\' }', '\\\\' ]\n}", "{'a b':1.10,'c':['\\' }','\\\\']}"),
+        ("", "{}\n{\n\t'a': 1\n}\n{'b': 2,\n 'c': 3}", "{} | {'a':1} | {'b':2,'c':3}"),
+        ("--lines", "{\n 'a': 1\n}", "{ |  'a': 1 | }"),
+        ("--key-separator : --null-marker X", "a:{\nb:X", "a={ | b=tombstone"),
+        ("--key-field c.id", "{\n'c': {'id': 'ä'}\n}", "ä={'c':{'id':'ä'}}"),
+        ("--json-array -k k", "[\n {'n': 9007199254740993},\n 2\n]", "k={'n':9007199254740993} | k=2"),
+        ("--records", "{'key': 'a', 'value': null}\n{\n 'value': [1, 2]\n}", "a=tombstone | [1,2]"),
+        ("--csv", "id,city,total,paid\n1,Köln,1250.50,true\n2,'a, b',,false", orders),
+        ("--csv", "\nid\tcity\ttotal\tpaid\t\n1\tKöln\t1250.50\tTRUE\t\n\t\t\t\t\n2\ta, b\t\tFALSE\t", orders),
+        ("--csv --decimal-mark ,", "sep=;\nid; city;total;paid\n1; Köln;1.250,50;true\n2;a, b;;false", orders),
+        (
+            "--csv --key-field zip",
+            "zip,note\n0150,'a\n''b'''\n1000,",
+            "0150={'zip':'0150','note':'a\\n\\'b\\''} | 1000={'zip':'1000','note':''}",
+        ),
+        ("--csv --text-column a --null-marker -", "a,b\n1,-\n2,3", "{'a':'1','b':null} | {'a':'2','b':3}"),
+    ] {
+        for bytes in as_saved(&text.replace('\'', "\"")) {
+            assert_eq!(shown(flags, &bytes).as_deref(), Ok(expected), "{flags} {}", bytes.escape_ascii());
+        }
+    }
+}
+
+#[test]
+fn ambiguous_files_get_a_message() {
+    for (flags, text, reason) in [
+        ("", "[\n {'a': 1}\n]", "--json-array"),
+        ("", "{\n 'a': 1,\n}", "starts in line 1 is not valid: key must be a string in line 3"),
+        ("", "{\n 'a': 1", "it does not end"),
+        ("", "{\n 'a': 1\n},\n{\n 'a': 2\n}", "text follows it in line 3"),
+        ("", "{\n 'a': 1\n}\n// end", "line 4: it follows indented JSON"),
+        ("", "// order\n{\n 'a': 1\n}", "other text above"),
+        ("", "{a: 1,\n b: 2}", "looks like indented JSON"),
+        ("", "<?xml version='1.0'?>\n<a/>", "XML"),
+        ("", "{'topic':'t','offset':0,'key_encoding':'null','value_encoding':'null'}", "--records"),
+        ("--key-separator :", "a:1\n\nb", "line number 3"),
+        ("--key-field id", "{'Id': 1}", "line 1: the value has no field id for --key-field; it has Id"),
+        ("--json-array", "{'a': []}", "no JSON array"),
+        ("--json-array", "[1,\n2,]", "not valid"),
+        ("--csv", "Orders\nid;n\n1;2", "line 2: column 2 has no name"),
+        ("--csv", "Orders,\nid,n\n1,2", "title"),
+        ("--csv", "1,a\n2,b", "header row"),
+        ("--csv", "a,b\nx,1\ny,#DIV/0!\nz,3", "line 3: the column \"b\" has numbers, but also \"#DIV/0!\""),
+        ("--csv", "a,b,c\nx,y,1\nTotal,,1", "line 3: the last row looks like a sum"),
+        ("--csv", "a,a\n1,2", "two columns"),
+        ("--csv", "a,b\n1,2\nTotal: 1", "line 3: the row has 1 of 2 cells"),
+        ("--csv", "a,b\n1,'2\n3,4", "line 2: a quote is not closed"),
+        ("--csv", "a;b\nx;7\ny;12,50", "line 3: the number 12,50 depends on the locale"),
+        ("--csv", "a;b\nx;1.250", "--decimal-mark"),
+        ("--csv", "a;b, net\nx;12,50", "--delimiter"),
+    ] {
+        for bytes in as_saved(&text.replace('\'', "\"")) {
+            let outcome = shown(flags, &bytes);
+            assert!(outcome.as_ref().is_err_and(|why| why.contains(reason)), "{}: {outcome:?}", bytes.escape_ascii());
+        }
+    }
+}
+
+#[test]
+fn bytes_that_are_not_utf8_are_kept_or_rejected() {
+    let values = |flags: &str, bytes| {
+        let records = read(&crate::parse(flags.split_whitespace()), bytes)?;
+        Ok::<_, String>(Vec::from_iter(records.into_iter().filter_map(|record| record.value)))
+    };
+    assert_eq!(values("", b"K\xf6ln\nb").unwrap(), [&b"K\xf6ln"[..], b"b"]);
+    assert_eq!(values("", b"8=FIX\x01\n\x1b[m").unwrap().len(), 2);
+    assert_eq!(values("", b"\x08\x96\0").unwrap(), [&b"\x08\x96\0"[..]]);
+    for binary in [&b"\x08\x96\x01\n"[..], b"\n\x03ann", b"\0\r\0", b"{\0\n\0}\0"] {
+        assert!(values("", binary).unwrap_err().contains("--whole-file"), "{binary:?}");
+        assert_eq!(values("--whole-file", binary).unwrap(), [binary]);
+    }
+    for (flags, latin1) in [("--csv", &b"a\nK\xf6ln"[..]), ("--json-array", b"[\"\xf6\"]"), ("", b"{\n\"\xf6\":1}")] {
+        assert!(values(flags, latin1).unwrap_err().contains("save the file as UTF-8"), "{flags}");
+    }
+}
+
+/// Pieces of the formats that `consume` recognizes, and of the input that `produce` does.
+const PIECES: [&[u8]; 24] = [
+    b"{",
+    b"}",
+    b"[",
+    b"]",
+    b"\"",
+    b",",
+    b";",
+    b":",
+    b"\\",
+    b" ",
+    b"\n",
+    b"\r",
+    b"\t",
+    b"\0",
+    b"\xff",
+    b"null",
+    b"1.10",
+    b"\xef\xbb\xbf",
+    "ä\u{2028}".as_bytes(),
+    b"\0\0\0\x07",
+    b"{\"a\": [9007199254740993, 1e999]}",
+    b"{\n\"a\":\"\\ud800\"\r\n}",
+    br#"{"schema":{"type":"int32","optional":true,"name":"io.debezium.time.Date"},"payload":1}"#,
+    b"\"text\"",
+];
+
+fn random_bytes(random: &mut StdRng, most_pieces: usize) -> Vec<u8> {
+    let count = random.random_range(0..=most_pieces);
+    if random.random_ratio(1, 5) {
+        return (0..count * 4).map(|_| random.random::<u8>()).collect();
+    }
+    (0..count).flat_map(|_| PIECES[random.random_range(0..PIECES.len())]).copied().collect()
+}
+
+fn random_data(random: &mut StdRng) -> Option<Bytes> {
+    random.random_ratio(5, 6).then(|| random_bytes(random, 3).into())
+}
+
+#[test]
+fn random_records_survive_the_round_trip() {
+    let reader = Reader { records: true, ..Reader::default() };
+    for seed in 0..1_500 {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let header =
+            |random: &mut StdRng| (String::from_utf8_lossy(&random_bytes(random, 2)).into(), random_data(random));
+        let record = ConsumerRecord {
+            topic: "t".into(),
+            partition: random.random_range(0..9),
+            offset: 7,
+            leader_epoch: 0,
+            timestamp_ms: random.random::<i64>().max(-1),
+            is_log_append_time: false,
+            key: random_data(random),
+            value: random_data(random),
+            headers: (0..random.random_range(0..3)).map(|_| header(random)).collect(),
+        };
+        let mut decoded = DecodedRecord::stored(&record, Status::Committed);
+        if random.random() {
+            decoded.key = Data::without_schema(record.key.as_deref(), true);
+            decoded.value = Data::without_schema(record.value.as_deref(), false);
+        } else if record.value.is_some() && random.random() {
+            decoded.value = Data::Decoded(SCHEMA, ["null", "{\n\"n\": 12.50}"][random.random_range(0..2)].to_owned());
+        }
+        let line = record_line::write(&decoded);
+        let copies =
+            read(&reader, &as_saved(&line)[random.random_range(0..6)]).unwrap_or_else(|why| panic!("{line}: {why}"));
+        let [ProducerRecord { partition, timestamp_ms, key, value, headers, .. }] = &copies[..] else {
+            panic!("{line}")
+        };
+        assert_eq!((key, value, headers), (&record.key, &record.value, &record.headers), "seed {seed}: {line}");
+        assert_eq!((*partition, *timestamp_ms), (Some(record.partition), Some(record.timestamp_ms)), "seed {seed}");
+    }
+}
+
+#[test]
+fn random_input_gives_valid_json_or_a_message() {
+    let readers =
+        ["", "--records", "--csv", "--json-array"].map(|flag| crate::parse::<Reader>(flag.split_whitespace()));
+    for seed in 0..1_000 {
+        let bytes = random_bytes(&mut StdRng::seed_from_u64(seed), 10);
+        for reader in &readers {
+            for record in read(reader, &bytes).unwrap_or_default().into_iter().filter(|_| !reader.streams()) {
+                assert!(serde_json::from_slice::<serde::de::IgnoredAny>(&record.value.unwrap()).is_ok(), "seed {seed}");
+            }
+        }
+    }
+}

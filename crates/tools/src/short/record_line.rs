@@ -1,0 +1,261 @@
+//! A record as one line of JSON, which `consume --json` writes and `produce --records` reads.
+//!
+//! Where the JSON of a key or value does not determine its bytes, `NAME_stored` has them in base64. `NAME_checksum`
+//! then covers the JSON, so that an edit of it is not overridden by the old bytes.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use bytes::Bytes;
+use raftsman_client::{ConsumerRecord, ProducerRecord};
+use raftsman_records::crc32;
+use raftsman_schemas::readable::fields::{as_json, items, members};
+use raftsman_schemas::readable::{Primitive, connect};
+use serde::de::IgnoredAny;
+use serde_json::Value;
+
+use super::record::{CONNECT, Data, DecodedRecord, PRIMITIVE, SCHEMA};
+
+/// The line, without its end.
+pub fn write(decoded: &DecodedRecord<'_>) -> String {
+    let ConsumerRecord { topic, partition, offset, timestamp_ms, key, value, headers, .. } = decoded.record;
+    let headers = headers.iter().map(|(name, value)| {
+        let members = write_part("value", &Data::stored(value.as_deref()), value.as_deref());
+        format!(r#"{{"name":{},{members}}}"#, Value::from(&**name))
+    });
+    let place = format!(r#""topic":{},"partition":{partition},"offset":{offset}"#, Value::from(&**topic));
+    format!(
+        r#"{{{place},"timestamp_ms":{timestamp_ms},{},{},"headers":[{}]{}}}"#,
+        write_part("key", &decoded.key, key.as_deref()),
+        write_part("value", &decoded.value, value.as_deref()),
+        Vec::from_iter(headers).join(","),
+        decoded.mark().map(|mark| format!(r#","transaction":"{mark}""#)).unwrap_or_default()
+    )
+}
+
+/// The JSON is not parsed and printed again, which would round its numbers.
+fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
+    let (encoding, json) = match data {
+        Data::Null => ("null", "null".to_owned()),
+        Data::Decoded(encoding, json) => (*encoding, json.clone()),
+        Data::Stored(bytes) => match str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) {
+            None => ("base64", Value::from(BASE64_STANDARD.encode(bytes)).to_string()),
+            Some(text) => match as_json(bytes) {
+                json if json.trim_start().starts_with(['{', '[']) => ("json", json),
+                _ => ("text", Value::from(text).to_string()),
+            },
+        },
+    };
+    let json = json.replace(['\n', '\r'], " ");
+    let members = format!(r#""{name}":{json},"{name}_encoding":"{encoding}""#);
+    match (encoding, stored) {
+        ("text" | "base64", _) | (_, None) => members,
+        ("json", Some(bytes)) if bytes == json.trim().as_bytes() => members,
+        (_, Some(bytes)) => {
+            let (bytes, checksum) = (BASE64_STANDARD.encode(bytes), checksum(&json));
+            format!(r#"{members},"{name}_stored":"{bytes}","{name}_checksum":{checksum}"#)
+        }
+    }
+}
+
+/// Independent of white space, escapes and the order of members, which tools such as jq change.
+fn checksum(json: &str) -> u32 {
+    match serde_json::from_str::<Value>(json) {
+        Ok(mut value) => {
+            value.sort_all_objects();
+            crc32(value.to_string().as_bytes())
+        }
+        Err(_) => crc32(json.trim().as_bytes()),
+    }
+}
+
+/// Whether a key or value is still to be encoded with the topic's schema.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UsesSchema {
+    Never,
+    IfRegistered,
+    Always,
+}
+
+#[derive(Debug)]
+pub struct RecordLine {
+    /// With the line's partition, and without a topic.
+    pub record: ProducerRecord,
+    /// For the key and the value.
+    pub uses_schema: [UsesSchema; 2],
+    pub is_aborted: bool,
+}
+
+/// Whether the text looks like the output of [`write`].
+pub fn is_record_line(text: &str) -> bool {
+    text.starts_with(r#"{"topic":"#)
+        && members(text).filter(|(name, _)| matches!(&**name, "offset" | "key_encoding" | "value_encoding")).count()
+            == 3
+}
+
+/// A line needs only `value`. Without an encoding, a string is text, and other data is JSON.
+///
+/// # Errors
+/// The line is no record, or has a member that would be ignored.
+pub fn read(line: &str) -> Result<RecordLine, String> {
+    serde_json::from_str::<IgnoredAny>(line).map_err(|error| format!("not JSON: {error}"))?;
+    let mut object = Object::of(line)?;
+    let ((key, key_schema), (value, value_schema)) = (object.part("key")?, object.part("value")?);
+    let headers = object.take("headers").unwrap_or("[]");
+    if !headers.starts_with('[') {
+        return Err(r#"headers must be a list such as [{"name": "source", "value": "shop"}]"#.to_owned());
+    }
+    let header = |json| {
+        let mut header = Object::of(json)?;
+        let pair = (header.text("name")?.ok_or("a header has no name")?, header.part("value")?.0);
+        header.finish().map(|()| pair)
+    };
+    let record = ProducerRecord {
+        partition: object.number::<u32>("partition")?.and_then(|partition| partition.try_into().ok()),
+        timestamp_ms: object.number("timestamp_ms")?,
+        key,
+        value,
+        headers: items(headers).map(header).collect::<Result<_, String>>()?,
+        ..ProducerRecord::default()
+    };
+    let is_aborted = match object.text("transaction")?.as_deref() {
+        None => false,
+        Some("aborted") => true,
+        Some(_) => return Err("the record may still be aborted; copy with `consume --read-committed`".to_owned()),
+    };
+    object.0.retain(|name, _| name != "topic" && name != "offset");
+    object.finish().map(|()| RecordLine { record, uses_schema: [key_schema, value_schema], is_aborted })
+}
+
+/// The members that have not been read yet.
+struct Object<'a>(BTreeMap<String, &'a str>);
+
+impl<'a> Object<'a> {
+    fn of(json: &'a str) -> Result<Object<'a>, String> {
+        let mut object = BTreeMap::new();
+        for (name, value) in members(json) {
+            object.insert(name.into_owned(), value);
+        }
+        // A missing value must not become a tombstone.
+        if !object.contains_key("value") {
+            return Err(r#"expected an object with the member "value", as `consume --json` prints it"#.to_owned());
+        }
+        Ok(Object(object))
+    }
+
+    fn take(&mut self, name: &str) -> Option<&'a str> {
+        self.0.remove(name).filter(|json| *json != "null")
+    }
+
+    fn text(&mut self, name: &str) -> Result<Option<String>, String> {
+        self.take(name).map(|json| string(json, name)).transpose()
+    }
+
+    fn number<T: FromStr>(&mut self, name: &str) -> Result<Option<T>, String> {
+        self.take(name).map(|json| json.parse().map_err(|_| format!("{name} cannot be {json:.40}"))).transpose()
+    }
+
+    fn part(&mut self, name: &str) -> Result<(Option<Bytes>, UsesSchema), String> {
+        let (json, encoding) = (self.take(name), self.text(&format!("{name}_encoding"))?);
+        let base64 = |text: String| BASE64_STANDARD.decode(text).map_err(|why| format!("{name} is not base64: {why}"));
+        let stored = self.text(&format!("{name}_stored"))?.map(base64).transpose()?;
+        let expected = self.number::<u32>(&format!("{name}_checksum"))?;
+        let is_intact = expected.is_some_and(|expected| expected == checksum(json.unwrap_or("null")));
+        let no_original = || format!("the {name} was decoded, and its stored bytes are missing; use `consume --raw`");
+        let (bytes, uses_schema) = match (json, encoding.as_deref(), stored) {
+            (.., Some(stored)) if is_intact => (stored, UsesSchema::Never),
+            (None, ..) => return Ok((None, UsesSchema::Never)),
+            (Some(json), Some(SCHEMA), _) => (json.into(), UsesSchema::Always),
+            (Some(json), Some(CONNECT), stored) => {
+                (connect::encode(&stored.ok_or_else(no_original)?, json)?, UsesSchema::Never)
+            }
+            (Some(json), Some(PRIMITIVE), stored) => {
+                (stored.as_deref().and_then(Primitive::guess).ok_or_else(no_original)?.encode(json)?, UsesSchema::Never)
+            }
+            (Some(json), Some("base64"), _) => (base64(string(json, name)?)?, UsesSchema::Never),
+            (Some(json), None | Some("text" | "json" | "null"), _) => {
+                let text = if json.starts_with('"') { string(json, name)? } else { json.to_owned() };
+                (text.into_bytes(), if encoding.is_none() { UsesSchema::IfRegistered } else { UsesSchema::Never })
+            }
+            (_, Some(other), _) => return Err(format!("{name}_encoding must be text, json or base64, not {other:?}")),
+        };
+        Ok((Some(bytes.into()), uses_schema))
+    }
+
+    fn finish(self) -> Result<(), String> {
+        self.0.keys().next().map_or(Ok(()), |name| Err(format!("a record or header has no member {name:?}")))
+    }
+}
+
+fn string(json: &str, name: &str) -> Result<String, String> {
+    serde_json::from_str(json).map_err(|_| format!("{name} must be a string"))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_client::scan::Status;
+
+    use super::*;
+
+    fn value_of(line: &str) -> Result<(Option<Bytes>, UsesSchema), String> {
+        read(line).map(|line| (line.record.value, line.uses_schema[1]))
+    }
+
+    #[test]
+    fn data_takes_one_line_and_keeps_its_digits() {
+        for (bytes, start) in [
+            (&b"{\n\"n\":1.10}"[..], r#""key":{ "n":1.10},"key_encoding":"json","key_stored":"ewoibiI6MS4xMH0=","#),
+            (b"12", r#""key":"12","key_encoding":"text""#),
+            (b"\x1b[m", r#""key":"\u001b[m","key_encoding":"text""#),
+            (b"\xff\0", r#""key":"/wA=","key_encoding":"base64""#),
+            (b"\0\0\0\x07", r#""key":7,"key_encoding":"primitive","key_stored":"AAAABw==","#),
+        ] {
+            let members = write_part("key", &Data::without_schema(Some(bytes), true), Some(bytes));
+            assert!(members.starts_with(start) && members.contains("_stored") == start.ends_with(','), "{members}");
+        }
+    }
+
+    #[test]
+    fn an_edit_wins_over_the_stored_bytes_and_reformatting_does_not() {
+        let line = |data: Data<'_>| format!("{{{}}}", write_part("value", &data, Some(b"\0\0\0\x07")));
+        let decoded = line(Data::Decoded(SCHEMA, r#"{"b":1.50,"a":"\u00e4"}"#.to_owned()));
+        let reformatted = serde_json::from_str::<Value>(&decoded).unwrap().to_string();
+        assert_eq!(value_of(&reformatted), Ok((Some("\0\0\0\x07".into()), UsesSchema::Never)));
+        let edited = value_of(&reformatted.replace("1.5", "2"));
+        assert!(matches!(edited, Ok((Some(json), UsesSchema::Always)) if json.ends_with(b":2}")));
+        let number = line(Data::Decoded(PRIMITIVE, "7".to_owned())).replace(":7,", ":8,");
+        assert_eq!(value_of(&number), Ok((Some("\0\0\0\x08".into()), UsesSchema::Never)));
+    }
+
+    #[test]
+    fn a_line_that_is_no_record_is_explained() {
+        assert_eq!(value_of(r#"{"value": {"a": 1}}"#), Ok((Some(r#"{"a": 1}"#.into()), UsesSchema::IfRegistered)));
+        for (line, reason) in [
+            (r#"{"key":"a"}"#, r#"the member "value""#),
+            ("[1]", "expected an object"),
+            (r#"{"value":1"#, "not JSON"),
+            (r#"{"value":1,"timestamp":5}"#, r#"no member "timestamp""#),
+            (r#"{"value":1,"headers":{"a":"b"}}"#, "must be a list"),
+            (r#"{"value":1,"partition":-1}"#, "partition cannot be -1"),
+            (r#"{"value":"!","value_encoding":"base64"}"#, "not base64"),
+            (r#"{"value":7,"value_encoding":"primitive"}"#, "consume --raw"),
+            (r#"{"value":"a","transaction":"pending"}"#, "--read-committed"),
+        ] {
+            assert!(value_of(line).unwrap_err().contains(reason), "{line}");
+        }
+        let record = ConsumerRecord {
+            topic: "t".into(),
+            partition: 0,
+            offset: 0,
+            leader_epoch: 0,
+            timestamp_ms: 0,
+            is_log_append_time: false,
+            key: None,
+            value: None,
+            headers: Vec::new(),
+        };
+        let line = write(&DecodedRecord::stored(&record, Status::Aborted));
+        assert!(is_record_line(&line) && read(&line).unwrap().is_aborted);
+    }
+}
