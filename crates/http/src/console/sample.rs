@@ -40,6 +40,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
     let short = Duration::from_millis(10);
     let options = ClientOptions { connect_timeout: short, api_timeout: short, ..ClientOptions::default() };
     Arc::new(Parts {
+        static_settings: Default::default(),
         node_id,
         metadata: MetadataCache::new(Arc::new(image)),
         authorizer: Authorizer::standard(AuthorizerSettings::default()),
