@@ -222,6 +222,11 @@ impl LogError {
         matches!(self, LogError::Storage(error) if error.is_out_of_files())
     }
 
+    /// See [`StorageError::is_unreadable`].
+    pub fn is_unreadable(&self) -> bool {
+        matches!(self, LogError::Storage(error) if error.is_unreadable())
+    }
+
     /// See [`StorageError::is_transient`].
     pub fn is_transient(&self) -> bool {
         matches!(self, LogError::Storage(error) if error.is_transient())

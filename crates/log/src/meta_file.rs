@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use crate::atomic_file::{read_small, write_atomically};
+use crate::dir::read_copy_text;
 use crate::error::StorageError;
 use crate::fs::FileSystem;
 
@@ -33,7 +34,15 @@ pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) 
 pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked: bool) -> Result<(), StorageError> {
     let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
     let path = directory.join(NAME);
-    let old = read_small(fs, &path)?.unwrap_or_default();
+    let old = match read_small(fs, &path) {
+        // The startup has read the file and updated its backup, so the two have the same properties.
+        Err(error) if error.is_unreadable() => {
+            tracing::warn!("{error}; the file is rewritten from its backup");
+            let text = read_copy_text(fs, directory)?.ok_or(error)?;
+            return write_atomically(fs, &path, with_mark(&text, is_marked).as_bytes());
+        }
+        read => read?.unwrap_or_default(),
+    };
     let old = String::from_utf8_lossy(&old);
     let new = with_mark(&old, is_marked);
     if new == old { Ok(()) } else { write_atomically(fs, &path, new.as_bytes()) }

@@ -193,13 +193,18 @@ impl Directories {
         let directory = LogDirectory::open(Arc::new(fs), path).map_err(unusable)?;
         let found = directory.read_meta_properties();
         let any_partition = directory.any_partition().map_err(unusable)?;
-        if let Some(copy) = directory.read_identity_copy().map_err(unusable)?.filter(|it| it.node_id.0 == self.node_id)
-            && let Some(problem) = corruption(path, &found, &copy, any_partition.as_deref())
+        let copy = directory.read_identity_copy().map_err(unusable)?.filter(|it| it.node_id.0 == self.node_id);
+        if let Some(copy) = &copy
+            && let Some(problem) = corruption(path, &found, copy, any_partition.as_deref())
         {
-            let command = directory.command_to_restore(&copy).map_err(unusable)?;
+            let command = directory.command_to_restore(copy).map_err(unusable)?;
             return Err(DirectoriesError::Restorable { problem, command });
         }
-        let found = found.map_err(unusable)?;
+        let found = match (found, copy) {
+            // The backup identifies the directory, which the broker opens once the file is readable.
+            (Err(error), Some(copy)) if error.is_unreadable() && copy.has_joined => Some(copy),
+            (found, _) => found.map_err(unusable)?,
+        };
         match &found {
             Some(properties) => self.check(path, properties)?,
             None => check_empty(path, any_partition.as_deref())?,

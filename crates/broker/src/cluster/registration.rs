@@ -15,9 +15,9 @@ pub(crate) struct Registration {
     /// The listener for other brokers.
     pub(crate) inter_broker_listener: Arc<str>,
     pub(crate) rack: Option<Arc<str>>,
-    /// The ids of the log directories that were online at startup.
+    /// The log directories whose ids were known at startup. Some may be offline.
     pub(crate) directories: Vec<DirectoryId>,
-    /// The number of directories that were offline at startup.
+    /// The number of other directories, which stay offline.
     pub(crate) offline_directories: usize,
     pub(crate) boot_id: String,
     /// The epoch in the clean-shutdown marker; `BrokerEpoch::NONE` after an unclean stop.

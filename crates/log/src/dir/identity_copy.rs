@@ -1,7 +1,7 @@
 //! A checksummed backup of `meta.properties`. The backup reveals corruption even if the corrupt file still parses, and
 //! gives the operator the content to restore.
 //!
-//! `meta.properties` is never restored automatically, because operators also edit and remove it on purpose.
+//! `meta.properties` is not restored at startup, because operators also edit and remove it on purpose.
 
 use std::path::Path;
 
@@ -19,6 +19,14 @@ pub(super) const NAME: &str = "raftsman-identity";
 
 fn checksum_of(text: &str) -> String {
     format!("{:08x}", crc32c(text.as_bytes()))
+}
+
+/// Returns the backup in the format of `meta.properties`, or `None` if it is missing or corrupt.
+pub(crate) fn read_copy_text(fs: &dyn FileSystem, directory: &Path) -> Result<Option<String>, StorageError> {
+    let bytes = read_rebuildable(fs, &directory.join(NAME))?.unwrap_or_default();
+    let content = String::from_utf8_lossy(&bytes);
+    let intact = content.split_once('\n').filter(|(checksum, text)| *checksum == checksum_of(text));
+    Ok(intact.map(|(_, text)| text.to_owned()))
 }
 
 /// Returns whether `found` looks like a corrupt form of the id `original`: missing, truncated, extended or different in
@@ -64,10 +72,7 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
-        let bytes = read_rebuildable(&*self.fs, &self.path.join(NAME))?.unwrap_or_default();
-        let content = String::from_utf8_lossy(&bytes);
-        let intact = content.split_once('\n').filter(|(checksum, text)| *checksum == checksum_of(text));
-        Ok(intact.and_then(|(_, text)| parse(text).ok()))
+        Ok(read_copy_text(&*self.fs, &self.path)?.and_then(|text| parse(&text).ok()))
     }
 
     /// Returns the shell command that writes these properties to `meta.properties`.

@@ -18,6 +18,7 @@ mod syncing;
 
 pub use checkpoints::CheckpointEntry;
 pub use clean_shutdown::CleanShutdown;
+pub(crate) use identity_copy::read_copy_text;
 pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
@@ -64,6 +65,11 @@ impl DirectoryError {
     /// Returns whether too many files are open. The operation can be retried.
     pub fn is_out_of_files(&self) -> bool {
         matches!(self, DirectoryError::Log(error) if error.is_out_of_files())
+    }
+
+    /// Returns whether the disk cannot read a part of a file. The error may pass.
+    pub fn is_unreadable(&self) -> bool {
+        matches!(self, DirectoryError::Log(error) if error.is_unreadable())
     }
 }
 

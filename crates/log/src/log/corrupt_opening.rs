@@ -77,7 +77,11 @@ impl LogOpening {
                 tracing::error!("{error}; the segment is treated as corrupt");
                 let masked = Arc::new(MaskedFs::new(self.fs.clone(), may_lose_end));
                 let keeping = Keeping { masked: Some(&masked), ..keeping };
-                LogOpening { fs: masked.clone(), ..self }.open_corrupt(report, keeping, may_lose_end)
+                match (LogOpening { fs: masked.clone(), ..self }).open_corrupt(report, keeping, may_lose_end) {
+                    // The masked bytes may be the only corruption, so the caller has to know that it can pass.
+                    Err(LogError::CorruptBelowRecoveryPoint { .. }) => Err(error.into()),
+                    opened => opened,
+                }
             }
             opened => opened,
         }

@@ -4,21 +4,52 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_log::LogError;
 use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
-use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition};
+use raftsman_types::{BrokerId, DirectoryId, MonotonicTime, Offset, TopicIdPartition, TopicPartition};
 
 use crate::partition::core::Directory;
 use crate::requests::unavailable::ReplicaUnavailable;
 
-/// A replica whose log is corrupt below the flushed offset or cannot be converted.
+/// A replica whose log cannot be opened.
+#[derive(Clone)]
 pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
-    /// Whether the replica's files are intact, but contain messages of format 0 or 1 that cannot be converted. Such
-    /// files are kept when the replica is copied from its leader again.
-    pub is_intact: bool,
+    pub cause: OpenFailure,
+}
+
+#[derive(Clone)]
+pub(crate) enum OpenFailure {
+    /// The log has lost its last flushed batches.
+    Corrupt,
+    /// The files are intact, but contain messages of format 0 or 1 that cannot be converted. Such files are kept when
+    /// the replica is copied from its leader again.
+    LegacyFormat,
+    /// A read has failed, which may pass. Unless the partition has another replica, the broker does not report this one
+    /// as lost, and keeps trying to open it.
+    Unreadable(Reopening),
+}
+
+#[derive(Clone)]
+pub(crate) struct Reopening {
+    pub error: LogError,
+    pub due: MonotonicTime,
+    pub backoff: Duration,
+    /// Where every attempt keeps the batches that its recovery truncates.
+    pub quarantine: PathBuf,
+}
+
+impl CorruptReplica {
+    pub fn reopening(&self) -> Option<&Reopening> {
+        match &self.cause {
+            OpenFailure::Unreadable(reopening) => Some(reopening),
+            OpenFailure::Corrupt | OpenFailure::LegacyFormat => None,
+        }
+    }
 }
 
 /// Evidence that a replica was once flushed in a log directory other than the one in which it was opened at startup.

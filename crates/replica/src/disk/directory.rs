@@ -54,7 +54,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// True while this directory's disk hangs and a `disk-probe` thread tests another disk, to find out whether only
     /// this disk is affected.
     pub is_compared: AtomicBool,
-    /// The earliest time to open the directory again, if it is offline only because its disk hung.
+    /// The earliest time to open the directory again, if it is offline only because its disk hung or a read failed.
     pub reopen_at: Mutex<Option<MonotonicTime>>,
     /// The directory that has replaced this one after a pause. An offline `Directory` never goes online again.
     pub successor: OnceLock<Arc<Directory<O>>>,

@@ -9,6 +9,8 @@ use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallT
 
 use super::retired::RetiredReplicas;
 
+const MAX_QUICK_RETRIES: u32 = 10;
+
 #[derive(Debug, Clone)]
 pub(crate) struct Entry {
     pub files: Quarantined,
@@ -21,6 +23,8 @@ pub(crate) struct Entry {
     pub trim_from: Offset,
     /// The earliest time of that comparison.
     pub trim_at: MonotonicTime,
+    /// How many comparisons in a row have failed.
+    pub failures: u32,
 }
 
 impl Entry {
@@ -28,15 +32,26 @@ impl Entry {
     pub fn awaits_replacement(&self) -> bool {
         self.files.kind == QuarantineKind::Replaced && self.last_batch.is_none()
     }
+
+    pub fn may_trim(&self, now: MonotonicTime) -> bool {
+        self.files.kind != QuarantineKind::Skipped && self.trim_at <= now
+    }
+
+    /// Whether the last comparison has failed for a reason that may be about to pass.
+    pub fn is_retried(&self) -> bool {
+        (1..MAX_QUICK_RETRIES).contains(&self.failures)
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct Quarantine(Mutex<Vec<Entry>>);
 
 impl Quarantine {
-    /// Loads the quarantine entries that exist on disk at startup.
+    /// Loads the quarantine entries that exist on disk and are not known yet.
     pub fn load(&self, files: &LogDirectory) -> Result<(), DirectoryError> {
-        files.quarantined()?.into_iter().for_each(|quarantined| self.insert(files, quarantined));
+        let known = self.entries();
+        let unknown = files.quarantined()?.into_iter().filter(|found| known.iter().all(|entry| entry.files != *found));
+        unknown.for_each(|quarantined| self.insert(files, quarantined));
         Ok(())
     }
 
@@ -80,11 +95,20 @@ impl Quarantine {
             is_redundant: false,
             trim_from: 0,
             trim_at: MonotonicTime::default(),
+            failures: 0,
         });
     }
 
     pub fn entries(&self) -> Vec<Entry> {
         self.0.lock().clone()
+    }
+
+    /// Whether an entry of the partition is being compared with the leader's log, or will be once space is short.
+    pub fn awaits_trimming(&self, at: TopicIdPartition, now: MonotonicTime) -> bool {
+        self.0
+            .lock()
+            .iter()
+            .any(|entry| entry.files.at == at && entry.bytes > 0 && (entry.may_trim(now) || entry.is_retried()))
     }
 
     pub fn update(&self, entry: Entry) {

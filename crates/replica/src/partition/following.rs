@@ -291,8 +291,17 @@ impl Partition {
     fn check_disk(&self) -> FollowerEvent {
         // Resume replication only when the disk has enough free space for client writes. With less free space, the next
         // record would fill the disk again.
-        let has_space = self.directory().has_space(1, true);
+        let has_space = self.directory().has_space(1, true) && !self.waits_for_quarantine();
         if has_space { FollowerEvent::DiskHasSpace } else { FollowerEvent::DiskFull }
+    }
+
+    /// Whether this replica is a new copy that has to wait until the quarantine has given up the old one's space. It
+    /// would otherwise fill the disk, and stop the writes to all other partitions.
+    fn waits_for_quarantine(&self) -> bool {
+        let directory = self.directory();
+        directory.quarantine.awaits_trimming(self.at, self.core.now())
+            && self.is_replaceable()
+            && directory.is_short_of(0)
     }
 
     fn append_from_leader(
@@ -305,7 +314,7 @@ impl Partition {
             tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
             return smallvec![FollowerEvent::AppendRejected];
         }
-        if !self.directory().has_space(records.len(), false) {
+        if !self.directory().has_space(records.len(), false) || self.waits_for_quarantine() {
             return smallvec![FollowerEvent::DiskFull];
         }
         let defers = state.durability() == Durability::Flushed;

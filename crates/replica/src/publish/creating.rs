@@ -9,6 +9,7 @@ use raftsman_metadata::{PartitionImage, TopicImage};
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
+use crate::bookkeeping::absent::OpenFailure;
 use crate::disk::recorded_directory;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
@@ -108,7 +109,7 @@ impl ReplicaManager {
             return false;
         }
         let path = std::slice::from_ref(&replica.path);
-        let is_gone = match replica.is_intact {
+        let is_gone = match matches!(replica.cause, OpenFailure::LegacyFormat) {
             // The files are intact, but opening failed because their format cannot be converted. Rename them instead of
             // deleting them: they may be the only copy of the records, even though the metadata names another leader.
             true => replica.directory.set_strays_aside(&self.inner.core, path),

@@ -11,6 +11,7 @@ mod keeping;
 mod quarantining;
 mod reconfiguring;
 mod removing;
+mod unreadable;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

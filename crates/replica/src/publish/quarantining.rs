@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftsman_log::dir::QuarantineKind;
-use raftsman_log::{LogOpening, PreviousShutdown};
+use raftsman_log::{Log, LogError, LogOpening, PreviousShutdown, Recovery};
 use raftsman_metadata::{PartitionImage, RecoveryState};
 use raftsman_types::{TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
+use crate::bookkeeping::absent::{CorruptReplica, OpenFailure};
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
@@ -41,13 +42,26 @@ impl ReplicaManager {
         state: &PartitionImage,
         image: &CurrentImage,
     ) -> Option<Arc<Partition>> {
-        let core = &self.inner.core;
-        let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
-        if !is_elected {
+        let is_elected =
+            state.leader == Some(self.inner.core.me()) && state.recovery_state == RecoveryState::Recovering;
+        let replica = self.inner.corrupt.lock().get(&at).filter(|_| is_elected).cloned()?;
+        if !matches!(replica.cause, OpenFailure::Corrupt) {
             return None;
         }
-        let mut corrupt = self.inner.corrupt.lock();
-        let replica = corrupt.get(&at).filter(|replica| !replica.is_intact)?;
+        let failed = |error: &_| tracing::error!(partition = %name, "the elected replica cannot be opened: {error}");
+        self.open_again(name, at, &replica, image, LogOpening::open_incomplete).inspect_err(failed).ok()
+    }
+
+    /// Opens a replica that the startup could not open. The caller must hold the `publishing` lock.
+    pub(super) fn open_again(
+        &self,
+        name: &TopicPartition,
+        at: TopicIdPartition,
+        replica: &CorruptReplica,
+        image: &CurrentImage,
+        open: impl FnOnce(LogOpening) -> Result<(Log, Recovery), LogError>,
+    ) -> Result<Arc<Partition>, LogError> {
+        let core = &self.inner.core;
         let directory = Arc::clone(&replica.directory);
         let settings = image.settings(at.topic_id, &core.config);
         let opening = LogOpening {
@@ -60,15 +74,13 @@ impl ReplicaManager {
             high_watermark: 0,
             now: core.wall_time(),
         };
-        let opened = opening.open_incomplete().and_then(|(mut log, _)| log.flush(core.wall_time()).map(|_| log));
-        let failed = |error: &_| tracing::error!(partition = %name, "the elected replica cannot be opened: {error}");
-        let mut log = opened.inspect_err(failed).ok()?;
-        corrupt.remove(&at);
-        drop(corrupt);
+        let (mut log, _) = open(opening)?;
+        log.flush(core.wall_time())?;
+        self.inner.corrupt.lock().remove(&at);
         self.inner.memory.grant(&mut log);
         let partition = Partition::new(Arc::clone(core), at, Arc::clone(&name.topic), directory, log, 0, settings);
         self.inner.partitions.write().insert(at, Arc::clone(&partition));
-        Some(partition)
+        Ok(partition)
     }
 
     /// Finishes an attempt to replace a corrupt follower, which has stopped replicating so that it cannot join the ISR

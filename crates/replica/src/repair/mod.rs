@@ -23,6 +23,7 @@ use self::attempt::Attempt;
 pub(crate) use self::io::{RepairIo, TokioIo};
 pub(crate) use self::peers::Connection;
 use crate::ReplicaManager;
+use crate::bookkeeping::absent::Reopening;
 use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
 use crate::manager::Replicas;
 use crate::partition::core::Core;
@@ -52,6 +53,11 @@ async fn drive_segments(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn Repair
         if let Some((_, key)) = core.findings.next_due().filter(|(due, _)| *due <= core.now()) {
             manager.attempt_repair(key, None).await;
         }
+        if manager.next_reopening().is_some_and(|due| due <= core.now()) {
+            let opener = manager.clone();
+            manager.blocking(move || opener.reopen_unreadable()).await;
+        }
+        let reopen_at = manager.next_reopening();
         let interval = manager.review_interval();
         if let Some(interval) = interval.filter(|_| review_at <= core.now()) {
             review_at = core.now() + interval;
@@ -63,7 +69,7 @@ async fn drive_segments(core: &Core, inner: &Weak<Replicas>, io: &Arc<dyn Repair
         }
         drop(manager);
         let due = core.findings.next_due().map(|(due, _)| due).into_iter().chain(interval.map(|_| review_at));
-        match due.min() {
+        match due.chain(reopen_at).min() {
             Some(due) => drop(io.timeout(core, due.since(core.now()), core.findings.wake.notified()).await),
             None => core.findings.wake.notified().await,
         }
@@ -79,13 +85,19 @@ impl ReplicaManager {
         findings.extend(self.describe_corrupt_objects());
         findings.extend(self.inner.corrupt.lock().iter().filter_map(|(at, replica)| {
             let topic = Arc::clone(&image.topic(at.topic_id)?.name);
-            let message = format!(
-                "{} cannot be opened, and is copied again once another broker leads the partition; if none can, run \
-                 raftsman kafka-leader-election --election-type unclean --topic {topic} --partition {}",
-                replica.path.display(),
-                at.partition
-            );
-            Some(Corruption { at: *at, topic, offsets: None, is_unrecoverable: false, message })
+            let (path, flags) = (replica.path.display(), format!("--topic {topic} --partition {}", at.partition));
+            let message = match replica.reopening() {
+                Some(Reopening { error, .. }) => format!(
+                    "{path} cannot be opened, and the broker keeps trying: {error}; to give up all records that it \
+                     cannot read, run raftsman skip-corrupt {flags} --offsets 0-{}",
+                    Offset::MAX - 1
+                ),
+                None => format!(
+                    "{path} cannot be opened, and is copied again once another broker leads the partition; if none can, \
+                     run raftsman kafka-leader-election --election-type unclean {flags}"
+                ),
+            };
+            Some(Corruption { at: *at, topic, offsets: None, is_unrecoverable: replica.reopening().is_some(), message })
         }));
         RepairStatus {
             findings,
@@ -103,11 +115,13 @@ impl ReplicaManager {
         Box::pin(async move {
             let findings = &self.inner.core.findings;
             let mut outcome = SkipOutcome::default();
+            let (manager, all) = (self.clone(), offsets.clone());
+            let dropped = self.blocking(move || manager.give_up_unreadable(at, &all)).await;
             for key in findings.of_partition(at) {
                 outcome.skipped.extend(self.attempt_repair(key, Some(offsets.clone())).await);
             }
             let of_objects = self.skip_corrupt_objects(at, &offsets).await;
-            outcome.skipped.extend(of_objects.skipped);
+            outcome.skipped.extend(of_objects.skipped.into_iter().chain(dropped));
             let overlaps = |left: &Range<Offset>| left.start < offsets.end && offsets.start < left.end;
             let is_left = |left: &Corruption| left.at == at && left.offsets.as_ref().is_none_or(overlaps);
             let left = self.repair_status().findings.into_iter().find(is_left);

@@ -17,7 +17,7 @@ use crate::ReplicaManager;
 use crate::disk::quarantine::{Entry, size_of_entry};
 use crate::partition::core::Directory;
 
-/// The minimum time until records that the leader lacked are compared again.
+/// The minimum time until records that the leader lacked, or whose comparison keeps failing, are compared again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A comparison that cannot continue pauses for this multiple of its duration.
 const BACKOFF_FACTOR: u32 = 10;
@@ -30,7 +30,9 @@ impl ReplicaManager {
         let mut has_more = false;
         for (directory, mut entry) in self.blocking(move || manager.entries_to_trim()).await {
             let began = core.now();
-            match self.trim_segment(&directory, &mut entry).await {
+            let trimmed = self.trim_segment(&directory, &mut entry).await;
+            entry.failures = if trimmed.is_ok() { 0 } else { entry.failures.saturating_add(1) };
+            match trimmed {
                 Ok(true) => has_more = true,
                 ended => {
                     if let Err(reason) = &ended {
@@ -38,7 +40,7 @@ impl ReplicaManager {
                     }
                     let backoff = core.now().since(began) * BACKOFF_FACTOR;
                     entry.trim_from = 0;
-                    entry.trim_at = core.now() + if ended.is_ok() { backoff + RECHECK_INTERVAL } else { backoff };
+                    entry.trim_at = core.now() + if entry.is_retried() { backoff } else { backoff + RECHECK_INTERVAL };
                 }
             }
             directory.quarantine.update(entry);
@@ -51,8 +53,7 @@ impl ReplicaManager {
         for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
             let mut entries = directory.quarantine.entries();
             let copied = entries.iter().filter(|entry| self.awaits_copy(entry.files.at)).map(|entry| entry.bytes).sum();
-            entries
-                .retain(|entry| entry.files.kind != QuarantineKind::Skipped && entry.trim_at <= self.inner.core.now());
+            entries.retain(|entry| entry.may_trim(self.inner.core.now()));
             if !entries.is_empty() && directory.is_short_of(copied) {
                 due.extend(entries.into_iter().map(|entry| (Arc::clone(directory), entry)));
             }

@@ -18,7 +18,7 @@ use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
-use crate::bookkeeping::absent::{MissingReplicas, relies_on_old_files};
+use crate::bookkeeping::absent::{MissingReplicas, OpenFailure, relies_on_old_files};
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_MISSING};
 use crate::partition::Partition;
@@ -59,6 +59,13 @@ impl ReplicaManager {
             if let Some(replica) = replica.as_ref().filter(|_| at_start || has_resumed) {
                 self.check_location(replica, state, &mut missing);
             }
+            let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
+            if state.replicas.len() > 1
+                && self.treat_as_corrupt(at)
+                && (is_counted_on || state.last_known_leader == Some(me))
+            {
+                missing.gone.insert(at);
+            }
             if replica.is_some() || self.inner.corrupt.lock().contains_key(&at) || self.is_kept(at) {
                 continue;
             }
@@ -71,7 +78,6 @@ impl ReplicaManager {
                 self.inner.core.incident(Incident::Leaderless(REPLICA_MISSING), || name.to_string());
                 continue;
             }
-            let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
             let has_existed = image.is_undeleted(at);
             if absent.incomplete.lock().contains(&name) && !has_existed {
                 continue;
@@ -99,6 +105,14 @@ impl ReplicaManager {
             );
         }
         absent.set_missing(missing);
+    }
+
+    /// Stops waiting for an unreadable replica, so that it is copied from its leader. Returns whether it was unreadable.
+    fn treat_as_corrupt(&self, at: TopicIdPartition) -> bool {
+        let mut corrupt = self.inner.corrupt.lock();
+        let Some(replica) = corrupt.get_mut(&at).filter(|replica| replica.reopening().is_some()) else { return false };
+        replica.cause = OpenFailure::Corrupt;
+        true
     }
 
     /// Checks whether a replica is in the log directory that the metadata names, or is being moved there. A replica in

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use raftsman_log::dir::{LogDirectory, PartitionDirectory, QuarantineKind, Quarantined};
 use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
-use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
+use raftsman_types::{Offset, TopicIdPartition, TopicPartition, WallTime};
 
-use crate::bookkeeping::absent::CorruptReplica;
+use crate::bookkeeping::absent::{CorruptReplica, OpenFailure, Reopening};
 use crate::disk::log_memory::LogMemory;
 use crate::disk::log_sync_error;
 use crate::partition::Partition;
@@ -63,6 +63,9 @@ struct FoundReplica {
     at: TopicIdPartition,
     name: TopicPartition,
     path: PathBuf,
+    /// Where recovery keeps the batches that it truncates.
+    quarantine: PathBuf,
+    opened_at: WallTime,
 }
 
 impl Opening<'_> {
@@ -120,7 +123,9 @@ impl Opening<'_> {
     fn identify(&self, replica: &PartitionDirectory) -> Option<FoundReplica> {
         let at = TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition };
         let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
-        Some(FoundReplica { at, name, path: replica.path.clone() })
+        let (topic, since, kind) = (Arc::clone(&name.topic), self.core.wall_time(), QuarantineKind::Truncated);
+        let quarantine = self.directory.files.quarantine_path(&Quarantined { at, topic, since, kind });
+        Some(FoundReplica { at, name, path: replica.path.clone(), quarantine, opened_at: since })
     }
 
     fn log_progress(&self, report: Option<ProgressReport>) {
@@ -148,14 +153,10 @@ impl Opening<'_> {
                 .copied()
                 .unwrap_or(LogOpening::NO_RECOVERY_POINT),
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
-            now: self.core.wall_time(),
+            now: found.opened_at,
         };
-        let topic = Arc::clone(&found.name.topic);
-        let kind = QuarantineKind::Truncated;
-        let quarantine =
-            self.directory.files.quarantine_path(&Quarantined { at: found.at, topic, since: opening.now, kind });
         let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
-        let (mut log, recovery) = opening.open_for_repair(&report, &quarantine)?;
+        let (mut log, recovery) = opening.open_for_repair(&report, &found.quarantine)?;
         // The producers of a whole group of logs may not fit in memory.
         log.set_producer_budget(Arc::clone(&self.core.config.producer_budget));
         if recovery.truncated_bytes > 0 {
@@ -206,19 +207,32 @@ impl Opening<'_> {
             self.directory.fail(self.core, error);
             return None;
         }
-        let is_intact = matches!(error, LogError::LegacyFormat { .. });
-        match is_intact {
-            true => tracing::error!(partition = %found.name, "the replica cannot be used: {error}"),
-            false => tracing::error!(
-                partition = %found.name,
-                "the replica is corrupt and will be copied from its leader: {error}; if no other replica can lead, run \
-                 raftsman kafka-leader-election --election-type unclean --topic {} --partition {}, which reads the \
-                 files again and loses nothing if the cause was a read error that has passed",
-                found.name.topic,
-                found.name.partition
-            ),
-        }
-        let corrupt = CorruptReplica { directory: Arc::clone(self.directory), path: found.path.clone(), is_intact };
+        let cause = match error {
+            LogError::LegacyFormat { .. } => {
+                tracing::error!(partition = %found.name, "the replica cannot be used: {error}");
+                OpenFailure::LegacyFormat
+            }
+            LogError::Storage(_) => {
+                tracing::error!(
+                    partition = %found.name,
+                    "the replica is unreadable: {error}; it will be copied from its leader, or opened again if the \
+                     partition has no other replica"
+                );
+                let quarantine = found.quarantine.clone();
+                OpenFailure::Unreadable(Reopening { error, due: self.core.now(), backoff: Duration::ZERO, quarantine })
+            }
+            _ => {
+                tracing::error!(
+                    partition = %found.name,
+                    "the replica is corrupt and will be copied from its leader: {error}; if no other replica can lead, \
+                     run raftsman kafka-leader-election --election-type unclean --topic {} --partition {}",
+                    found.name.topic,
+                    found.name.partition
+                );
+                OpenFailure::Corrupt
+            }
+        };
+        let corrupt = CorruptReplica { directory: Arc::clone(self.directory), path: found.path.clone(), cause };
         Some(OpenedReplica::Corrupt(found.at, corrupt))
     }
 }

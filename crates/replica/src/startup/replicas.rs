@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirectory, PartitionDirectory};
+use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirectory, PartitionDirectory, Replayed};
 use raftsman_log::{FlushTicket, Log, LogConfig, LogError, LogOpening};
-use raftsman_types::{BrokerEpoch, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};
+use raftsman_types::{BrokerEpoch, DirectoryId, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::background::checkpoints::write_last_checkpoint;
 use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
@@ -56,11 +56,20 @@ pub(crate) struct FoundReplicas {
 struct OpenedDirectory {
     /// The log directory, or `None` until its replicas are open.
     directory: Option<Arc<Directory>>,
+    /// The log directory's files, if a read error has kept it from opening.
+    unreadable: Option<LogDirectory>,
     replicas: Vec<OpenedReplica>,
     copies: Vec<Arc<Partition>>,
     recovery_points: BTreeMap<TopicPartition, Offset>,
     gone: BTreeSet<TopicPartition>,
     incomplete: BTreeSet<TopicPartition>,
+}
+
+struct Replay {
+    id: DirectoryId,
+    recovery_points: BTreeMap<TopicPartition, Offset>,
+    found: Vec<PartitionDirectory>,
+    replayed: Replayed,
 }
 
 /// Opens all replicas, using `num.recovery.threads.per.data.dir` threads for each log directory. With `in_parallel`,
@@ -98,20 +107,26 @@ pub(crate) fn open(
         (part, outcome)
     });
     // The results are merged in the order of `log.dirs`, regardless of which directory finished first.
-    for ((path, _), (part, outcome)) in waiting.into_iter().zip(parts) {
+    for ((path, _), (mut part, outcome)) in waiting.into_iter().zip(parts) {
+        let unreadable = part.unreadable.take();
         opened.add(part);
         match outcome {
             Some(Ok(mark)) => clean_epochs.push(mark.map_or(BrokerEpoch::NONE, |mark| mark.broker_epoch)),
-            Some(Err(error)) => failures.push((path, error)),
+            Some(Err(error)) => failures.push((path, error, unreadable)),
             None => {}
         }
     }
     opened.forget_unopened_elsewhere();
     opened.set_corrupt_duplicates_aside(core);
     if opened.directories.iter().all(|directory| directory.is_offline()) {
-        return Err(failures.pop().map_or(OpenError::NoDirectory, |(_, error)| error));
+        return Err(failures.pop().map_or(OpenError::NoDirectory, |(_, error, _)| error));
     }
-    for (path, error) in failures {
+    for (path, error, unreadable) in failures {
+        if let Some(directory) = unreadable.and_then(|files| placeholder(core, files)) {
+            directory.pause(core, &error.to_string());
+            opened.directories.push(directory);
+            continue;
+        }
         tracing::error!(directory = %path.display(), "the log directory is offline until the broker restarts: {error}");
         opened.unusable.push(path);
     }
@@ -120,6 +135,14 @@ pub(crate) fn open(
         opened.clean_shutdown_epoch = first;
     }
     Ok(opened)
+}
+
+/// Returns a directory without replicas that stands for an unreadable one until `resuming` can open that. Returns `None`
+/// if the directory's id is unknown.
+fn placeholder(core: &Arc<Core>, files: LogDirectory) -> Option<Arc<Directory>> {
+    files.file_system().io_threads()?;
+    let properties = files.read_meta_properties().or_else(|_| files.read_identity_copy()).ok()??;
+    Some(Arc::new(Directory::new(properties.directory_id?, files, 0, core)))
 }
 
 impl FoundReplicas {
@@ -186,13 +209,14 @@ impl OpenedDirectory {
         threads: usize,
         together: usize,
     ) -> Result<Option<CleanShutdown>, OpenError> {
-        let not_formatted = || OpenError::NotFormatted(files.path().display().to_string());
-        let properties = files.read_meta_properties()?.ok_or_else(not_formatted)?;
-        let id = properties.directory_id.ok_or_else(not_formatted)?;
         let began = core.now();
-        let recovery_points = files.read_recovery_points()?;
-        let found = self.readable(&files)?;
-        let replayed = files.replay_journal(&found)?;
+        let Replay { id, recovery_points, found, replayed } = match self.replay(&files) {
+            Err(OpenError::Directory(error)) if error.is_unreadable() => {
+                self.unreadable = Some(files);
+                return Err(error.into());
+            }
+            replay => replay?,
+        };
         let mark = files.take_clean_shutdown()?;
         // After an unclean shutdown, sync the whole volume once, so that most replicas need no sync
         // of their own.
@@ -237,6 +261,17 @@ impl OpenedDirectory {
         );
         self.directory = Some(directory);
         Ok(mark)
+    }
+
+    /// Reads the files that a log directory cannot do without, and replays its journal.
+    fn replay(&mut self, files: &LogDirectory) -> Result<Replay, OpenError> {
+        let not_formatted = || OpenError::NotFormatted(files.path().display().to_string());
+        let properties = files.read_meta_properties()?.ok_or_else(not_formatted)?;
+        let id = properties.directory_id.ok_or_else(not_formatted)?;
+        let recovery_points = files.read_recovery_points()?;
+        let found = self.readable(files)?;
+        let replayed = files.replay_journal(&found)?;
+        Ok(Replay { id, recovery_points, found, replayed })
     }
 
     /// Lists the replicas in a log directory. A replica with a malformed topic id is not listed: its directory is

@@ -1,4 +1,4 @@
-//! Brings a log directory back after its disk has paused.
+//! Brings a log directory back after its disk has paused, or after a read error has kept it from opening.
 //!
 //! When a disk hangs, its callers get errors, but their system calls may still take effect. The state in memory then
 //! no longer matches the files, so it is dropped, and its file system rejects all further calls. Once the last call has
@@ -15,7 +15,8 @@ use super::replicas::{self, FoundReplicas};
 use crate::partition::core::Directory;
 use crate::{OpenError, ReplicaManager};
 
-/// The backoff while a directory cannot be opened for lack of disk space or file descriptors.
+/// The backoff while a directory cannot be opened for lack of disk space or file descriptors, or because of a
+/// read error.
 const RETRY: Duration = Duration::from_secs(5);
 
 impl ReplicaManager {
@@ -157,7 +158,8 @@ impl ReplicaManager {
         }
         self.take_copies(found.copies);
         found.corrupt.retain(|at, _| !inner.partitions.read().contains_key(at));
-        inner.absent.missing.lock().gone.extend(found.corrupt.keys());
+        let lost = found.corrupt.iter().filter(|(_, replica)| replica.reopening().is_none());
+        inner.absent.missing.lock().gone.extend(lost.map(|(at, _)| *at));
         inner.corrupt.lock().extend(found.corrupt);
         inner.absent.gone.lock().extend(found.gone);
         inner.absent.incomplete.lock().extend(found.incomplete);
@@ -167,5 +169,8 @@ impl ReplicaManager {
 }
 
 fn is_transient(error: &DirectoryError) -> bool {
-    error.is_out_of_space() || error.is_out_of_files() || matches!(error, DirectoryError::NoSpaceForJournal { .. })
+    error.is_out_of_space()
+        || error.is_out_of_files()
+        || error.is_unreadable()
+        || matches!(error, DirectoryError::NoSpaceForJournal { .. })
 }

@@ -31,3 +31,4 @@ mod suspended_deletion;
 mod throttled;
 mod tiering;
 mod transactions;
+mod unreadable;

@@ -14,7 +14,7 @@ use super::cluster::{AT, idempotent_batch};
 use super::moving_directories::broker::{Broker, PATHS, open_on};
 use crate::{Acks, AppendOrigin};
 
-fn start(durability: &str) -> Broker {
+pub(super) fn start(durability: &str) -> Broker {
     let mut broker = Broker::start();
     broker.produce("first");
     for (key, value) in [("internal.segment.bytes", "300"), (raftsman_settings::topic::DURABILITY.name(), durability)] {
@@ -22,11 +22,15 @@ fn start(durability: &str) -> Broker {
         broker.change(|image| image.replay_record(&MetadataRecord::SetConfig { resource, key, value }));
     }
     broker.fs.kill();
+    boot(&mut broker);
+    broker
+}
+
+pub(super) fn boot(broker: &mut Broker) {
     let isolated = || Arc::new(IsolatedFs::new(Arc::new(broker.fs.clone()))) as _;
     broker.replicas = open_on(isolated, &broker.clock, &broker.link, None);
     broker.replay(&MetadataImage::default(), &broker.image);
     broker.register();
-    broker
 }
 
 fn pause_after(broker: &Broker, index: usize, changes: u64) {
@@ -36,7 +40,7 @@ fn pause_after(broker: &Broker, index: usize, changes: u64) {
 }
 
 /// Sends the next record as an idempotent producer does, which repeats it until it is acknowledged.
-fn send(broker: &mut Broker) -> bool {
+pub(super) fn send(broker: &mut Broker) -> bool {
     let value = broker.acked.len().to_string();
     let batch = idempotent_batch(7, broker.acked.len() as i32 - 1, &value);
     let appended = broker.replicas.manager().append(AT, batch, Acks::All, AppendOrigin::Client);

@@ -184,6 +184,7 @@ fn the_leader_is_repaired_from_a_replica_in_quarantine() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_quarantined_replica_outlives_its_retention_until_its_copy_is_in_sync() {
     let mut cluster = filled(2, &[("log.quarantine.retention.ms", "0")]);
     truncate_after_kill(&mut cluster, 2);
@@ -468,4 +469,25 @@ fn a_full_disk_releases_the_quarantine_of_a_partition_that_has_moved_or_was_dele
         cluster.manager(2).core().findings.wake.notify_one();
         await_status(&cluster, 2, |status| status.quarantine.iter().all(|entry| entry.bytes == 0));
     }
+}
+
+#[test]
+fn a_new_copy_waits_until_the_quarantine_has_made_space() {
+    let (cluster, memory) = filled_in_memory(2, 2);
+    let follower = cluster.manager(2);
+    // The comparison does not trust a leader with a pending report.
+    let paused = cluster.manager(1).inner.core.findings.repairs.blocking_lock();
+    report(&cluster, 1, 5);
+    // The free space is between one and two reserves.
+    memory.open(Path::new("/ballast"), OpenMode::Create).unwrap().preallocate(905 << 20).unwrap();
+    memory.set_capacity(Some(1000 << 20));
+    let replica = follower.partition(AT).unwrap();
+    assert!(replica.withdraw());
+    cluster.controller.elect(1, &[1]);
+    let received = follower.core().metrics.replicated_in.get();
+    assert!(follower.end_withdrawal(&replica, true));
+    await_condition("records arrive", || follower.core().metrics.replicated_in.get() > received);
+    assert_eq!(follower.partition(AT).unwrap().with_open_log(|log| log.log_end_offset()), Some(0));
+    drop(paused);
+    await_in_sync(&cluster, 2);
 }

@@ -295,7 +295,7 @@ pub(crate) fn open_on(
 ) -> SteppedReplicas {
     let directory = |(path, id): (&str, DirectoryId)| {
         let files = LogDirectory::open(fs(), path).unwrap();
-        if files.read_meta_properties().unwrap().is_none() {
+        if !files.has_meta_properties().unwrap() {
             let (cluster_id, node_id) = (Some("test".to_owned()), BrokerId(1));
             let properties =
                 MetaProperties { cluster_id, node_id, directory_id: Some(id), has_joined: true, handover: None };

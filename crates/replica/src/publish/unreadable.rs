@@ -1,0 +1,83 @@
+//! Opens a partition's only replica after a read error has kept it closed at startup.
+//!
+//! The controller does not learn of the error, so this broker stays the leader, and no election is needed afterwards.
+//! Clients get retriable errors meanwhile. Only the operator can give up the unreadable records.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_log::LogOpening;
+use raftsman_types::{MonotonicTime, Offset, TopicIdPartition, TopicPartition};
+
+use crate::ReplicaManager;
+use crate::bookkeeping::absent::{CorruptReplica, OpenFailure, Reopening};
+
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
+/// An attempt delays metadata changes, and a failing read can take seconds. So the pause is at least this multiple of it.
+const BACKOFF_FACTOR: u32 = 30;
+
+impl ReplicaManager {
+    /// When [`reopen_unreadable`](Self::reopen_unreadable) has work next.
+    pub(crate) fn next_reopening(&self) -> Option<MonotonicTime> {
+        self.inner.corrupt.lock().values().filter_map(|replica| Some(replica.reopening()?.due)).min()
+    }
+
+    /// Tries to open the unreadable replicas that are due. Blocks on disk I/O.
+    pub(crate) fn reopen_unreadable(&self) {
+        let now = self.inner.core.now();
+        let is_due = |replica: &CorruptReplica| replica.reopening().is_some_and(|it| it.due <= now);
+        let due = Vec::from_iter(self.inner.corrupt.lock().iter().filter(|(_, it)| is_due(it)).map(|(at, _)| *at));
+        for at in due {
+            self.open_unreadable(at, false);
+        }
+    }
+
+    /// Opens an unreadable replica even if that loses records, provided that `offsets` covers the whole log. If it was
+    /// still unreadable, returns the offsets after its new end, where records may have been dropped. Blocks on disk I/O.
+    pub(crate) fn give_up_unreadable(&self, at: TopicIdPartition, offsets: &Range<Offset>) -> Option<Range<Offset>> {
+        if *offsets != (0..Offset::MAX) || self.open_unreadable(at, false).is_some() {
+            return None;
+        }
+        self.open_unreadable(at, true).map(|end| end..Offset::MAX)
+    }
+
+    /// Returns the log end offset if the replica was unreadable and has been opened.
+    fn open_unreadable(&self, at: TopicIdPartition, may_lose_data: bool) -> Option<Offset> {
+        let core = &self.inner.core;
+        let publishing = self.inner.publishing.lock();
+        let began = core.now();
+        let replica = self.inner.corrupt.lock().get(&at).cloned()?;
+        let mut reopening = replica.reopening()?.clone();
+        reopening.due = began + MIN_BACKOFF;
+        let image = core.current_image().filter(|_| !publishing.stopped && !replica.directory.is_offline());
+        if let Some(image) = image
+            && let Some(topic) = image.topic(at.topic_id)
+        {
+            let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
+            let open = |opening: LogOpening| match may_lose_data {
+                true => opening.open_incomplete(),
+                false => opening.open_for_repair(&|_| (), &reopening.quarantine),
+            };
+            match self.open_again(&name, at, &replica, &image, open) {
+                Ok(partition) => {
+                    tracing::info!(partition = %name, "the replica that was unreadable is open");
+                    if let Err(error) = replica.directory.quarantine.load(&replica.directory.files) {
+                        tracing::warn!("cannot list the quarantine: {error}");
+                    }
+                    partition.with_open_log(|log| partition.report_corrupt_segments(log));
+                    self.apply_states(&[at].into(), &image);
+                    return Some(partition.log_end().end);
+                }
+                Err(error) => {
+                    let backoff = (2 * reopening.backoff).clamp(MIN_BACKOFF, MAX_BACKOFF);
+                    let due = core.now() + backoff.max(core.now().since(began) * BACKOFF_FACTOR);
+                    reopening = Reopening { error, due, backoff, ..reopening };
+                }
+            }
+        }
+        self.inner.corrupt.lock().entry(at).and_modify(|replica| replica.cause = OpenFailure::Unreadable(reopening));
+        None
+    }
+}
