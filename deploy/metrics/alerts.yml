@@ -200,7 +200,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics and let them expire, or raise partitions.max.bytes"
+          summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
       - alert: RaftsmanFilesRunOut
         expr: process_open_fds{job="raftsman"} / process_max_fds > 0.9
         for: 5m

@@ -23,9 +23,6 @@ pub fn describe(node_id: i32, budget: &DescribedBudget) -> Option<String> {
         "groups" => ("groups", "Delete unused groups"),
         "offsets" => ("committed offsets", "Delete unused groups"),
         "partitions" => ("partitions", "Delete unused topics"),
-        "retained_partitions" => {
-            ("partitions", "Deleted topics take much of that. Wait until deleted.topic.retention.ms ends")
-        }
         other => (other, "Stop the client"),
     };
     let start = if budget.is_exceeded { EXHAUSTED } else { "Warning:" };
@@ -47,12 +44,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn evictions_deleted_topics_and_a_budget_of_zero_are_reported() {
-        for (name, used, limit, text) in [
-            ("producer_ids", 1, 100, "written twice"),
-            ("retained_partitions", 99, 100, "deleted.topic.retention.ms"),
-            ("groups", 0, 0, "groups on node 2"),
-        ] {
+    fn evictions_and_a_budget_of_zero_are_reported() {
+        for (name, used, limit, text) in
+            [("producer_ids", 1, 100, "written twice"), ("groups", 0, 0, "groups on node 2")]
+        {
             let budget = DescribedBudget { name: name.into(), used, limit, is_exceeded: true, ..Default::default() };
             assert!(describe(2, &budget).is_some_and(|it| it.starts_with(EXHAUSTED) && it.contains(text)), "{name}");
         }

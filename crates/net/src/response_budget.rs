@@ -28,7 +28,7 @@ const SMALL_RESPONSE_BYTES: usize = 512 << 10;
 /// The memory that the responses of all connections may use together (`queued.max.response.bytes`).
 #[derive(Debug)]
 pub struct ResponseBudget {
-    limit: usize,
+    limit: AtomicUsize,
     used: AtomicUsize,
     share_queue: Queue,
     batch_queue: Queue,
@@ -59,7 +59,7 @@ impl Queue {
 impl ResponseBudget {
     pub fn new(limit: usize) -> Arc<ResponseBudget> {
         Arc::new(ResponseBudget {
-            limit: limit.max(MIN_SHARE_BYTES),
+            limit: AtomicUsize::new(limit.max(MIN_SHARE_BYTES)),
             used: AtomicUsize::new(0),
             share_queue: Queue::default(),
             batch_queue: Queue::default(),
@@ -70,7 +70,20 @@ impl ResponseBudget {
     }
 
     pub fn limit(&self) -> usize {
-        self.limit
+        self.limit.load(SeqCst)
+    }
+
+    /// Changes the size of the budget. Existing reservations keep their memory.
+    pub fn set_limit(&self, limit: usize) {
+        let limit = limit.max(MIN_SHARE_BYTES);
+        if self.limit.swap(limit, SeqCst) < limit {
+            self.wake_waiters();
+        }
+    }
+
+    fn wake_waiters(&self) {
+        let queues = [&self.share_queue, &self.batch_queue];
+        queues.into_iter().filter(|queue| !queue.is_empty()).for_each(|queue| queue.released.notify_one());
     }
 
     pub fn used(&self) -> usize {
@@ -79,12 +92,12 @@ impl ResponseBudget {
 
     /// Whether fetches are waiting for memory, or the whole budget is in use.
     pub fn is_exhausted(&self) -> bool {
-        self.has_waiters() || self.used() >= self.limit
+        self.has_waiters() || self.used() >= self.limit()
     }
 
     /// Whether half of the budget is in use, so that responses are small.
     pub fn is_scarce(&self) -> bool {
-        self.used() >= self.limit / 2
+        self.used() >= self.limit() / 2
     }
 
     /// Creates an empty reservation.
@@ -100,22 +113,23 @@ impl ResponseBudget {
     /// granted only while less than half of the budget is in use. After that, a response gets 1/256 of the free memory
     /// (at least `MIN_SHARE_BYTES`), so that a few clients that never read cannot exhaust the budget.
     fn share(&self, others: usize) -> usize {
-        let free = self.limit.saturating_sub(others);
+        let free = self.limit().saturating_sub(others);
         if free < MIN_SHARE_BYTES {
             return 0;
         }
-        ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
+        ((self.limit() / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
     /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). A batch of any size
     /// must be sent eventually (KIP-74). So for this check, a batch larger than a quarter of the budget counts as only
     /// that quarter.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
-        self.fits_beyond_share(others, bytes.min(self.limit / 4))
+        self.fits_beyond_share(others, bytes.min(self.limit() / 4))
     }
 
     fn fits_beyond_share(&self, others: usize, bytes: usize) -> bool {
-        others + bytes <= self.limit - self.limit / 4
+        let limit = self.limit();
+        others + bytes <= limit - limit / 4
     }
 }
 
@@ -216,8 +230,7 @@ impl Reservation {
             self.budget.used.fetch_add(bytes - self.reserved, SeqCst);
         } else if bytes < self.reserved {
             self.budget.used.fetch_sub(self.reserved - bytes, SeqCst);
-            let queues = [&self.budget.share_queue, &self.budget.batch_queue];
-            queues.into_iter().filter(|queue| !queue.is_empty()).for_each(|queue| queue.released.notify_one());
+            self.budget.wake_waiters();
         }
         self.reserved = bytes;
     }

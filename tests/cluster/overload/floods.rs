@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use raftsman_protocol::messages::offset_commit::{
@@ -22,6 +23,8 @@ use crate::cluster::wire;
 
 pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
+/// A node with 256 MiB has space for at least this many topics of that size.
+const TOPICS: usize = 160;
 const CONNECTIONS: usize = 16;
 const IN_FLIGHT: usize = 8;
 const MAX_ATTEMPTS: usize = 600;
@@ -102,16 +105,18 @@ fn name(kind: &str, number: usize) -> Str {
     Str::copy_from(&format!("{kind}-{number:036}"))
 }
 
-/// Each producer writes one batch to every partition.
+/// A request that writes a producer's first batch to every partition of a topic.
+fn first_batches(topic: Str, producer: usize) -> ProduceRequest {
+    let id = ProducerId(1_000_000_000 + producer as i64);
+    let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), 0);
+    let batch = batch.append(-1, None, Some(b"x"), &[]).build(0, LeaderEpoch::NONE);
+    let data = (0..PARTITIONS).map(|index| PartitionProduceData { index, records: Some(batch.clone().into()) });
+    let topic = TopicProduceData { name: topic, partition_data: data.collect(), ..Default::default() };
+    ProduceRequest { acks: -1, timeout_ms: 120_000, topic_data: vec![topic], ..Default::default() }
+}
+
 pub fn producer_ids(broker: &Broker) {
-    let request = |number: usize| {
-        let id = ProducerId(1_000_000_000 + number as i64);
-        let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), 0);
-        let batch = batch.append(-1, None, Some(b"x"), &[]).build(0, LeaderEpoch::NONE);
-        let data = (0..PARTITIONS).map(|index| PartitionProduceData { index, records: Some(batch.clone().into()) });
-        let topic = TopicProduceData { name: TOPIC.into(), partition_data: data.collect(), ..Default::default() };
-        ProduceRequest { acks: -1, timeout_ms: 120_000, topic_data: vec![topic], ..Default::default() }
-    };
+    let request = |number| first_batches(TOPIC.into(), number);
     let send = |numbers| send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
     let outcomes = tenfold(32, send, |_| broker.metric("raftsman_producer_ids_evicted_total ") > 0);
     assert_eq!(Vec::from_iter(outcomes.into_keys()), [0], "producers are evicted, never rejected");
@@ -174,4 +179,25 @@ pub fn partitions(broker: &Broker) {
     assert!(
         broker.metric("raftsman_partition_budget_used_bytes ") <= broker.metric("raftsman_partition_budget_bytes ")
     );
+}
+
+/// Writes to every partition of the first topics that [`partitions`] has created, which makes their replicas larger.
+pub fn records(broker: &Broker) {
+    let request = |number| first_batches(name("topic", number), 0);
+    let outcomes = send(broker, 7, 0..TOPICS, request, |response| {
+        let mut codes = response.responses[0].partition_responses.iter().map(|partition| partition.error_code);
+        codes.find(|code| *code != 0).unwrap_or(0)
+    });
+    assert_eq!(outcomes, Outcomes::from([(0, TOPICS)]));
+}
+
+/// Deletes a topic that [`partitions`] has created.
+pub fn delete_topic(broker: &Broker, number: usize) {
+    let topic_names = vec![name("topic", number)];
+    let request = DeleteTopicsRequest { topic_names, timeout_ms: 120_000, ..Default::default() };
+    // An attempt that timed out may have deleted the topic.
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    let is_gone = |code| if code == unknown { 0 } else { code };
+    let outcomes = send(broker, 3, 0..1, |_| request.clone(), |response| is_gone(response.responses[0].error_code));
+    assert_eq!(outcomes, Outcomes::from([(0, 1)]));
 }

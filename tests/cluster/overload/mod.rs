@@ -35,15 +35,18 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
         let resident = broker.metric("process_resident_memory_bytes ") / MIB;
         println!("{:.0?}, after {step}: {resident} MiB resident, {copied} transactions", began.elapsed());
     };
-    // Offsets come before groups, because their commits create groups too.
-    for (step, overload) in [
-        ("producer IDs", floods::producer_ids as fn(&Broker)),
-        ("transactional IDs", floods::transactional_ids),
-        ("offsets", floods::offsets),
-        ("groups", floods::groups),
-        ("partitions", floods::partitions),
-        ("slow consumers", slow_consumers),
+    // The budgets share their memory, so each flood fills what deleted topics have left. Offsets come before groups,
+    // because their commits create groups too.
+    for (step, deleted, overload) in [
+        ("producer IDs", 0..0, floods::producer_ids as fn(&Broker)),
+        ("partitions", 0..0, floods::partitions),
+        ("records", 0..0, floods::records),
+        ("transactional IDs", 0..25, floods::transactional_ids),
+        ("offsets", 25..40, floods::offsets),
+        ("groups", 40..55, floods::groups),
+        ("slow consumers", 0..0, slow_consumers),
     ] {
+        deleted.for_each(|number| floods::delete_topic(&broker, number));
         overload(&broker);
         report(step, &broker, application.wait_for_progress());
     }

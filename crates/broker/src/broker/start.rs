@@ -119,6 +119,7 @@ pub(super) fn start(
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, shutdown_requests);
     background.spawn(state.links.clone().run());
+    lifecycle.spawn(boxed(crate::budgets::follow_usage(state.clone(), threads.clone())));
     if config.failover_close {
         let is_silent = move |broker, timeout| {
             let peers = peers.clone();
@@ -337,8 +338,8 @@ fn registration(state: &BrokerState) -> Registration {
         listeners,
         inter_broker_listener: config.inter_broker_listener.clone(),
         rack: config.rack.clone(),
-        directories: state.replicas.directory_ids(),
-        offline_directories: state.replicas.offline_directories(),
+        directories: state.replicas.known_directory_ids(),
+        offline_directories: state.replicas.unusable_directories(),
         boot_id: kernel_boot_id(),
         clean_shutdown_epoch: state.replicas.clean_shutdown_epoch(),
         min_insync_replicas: config.min_insync_replicas,
@@ -376,7 +377,7 @@ impl SessionObserver for Replicas {
     fn condition(&self) -> raftsman_metadata::BrokerCondition {
         let condition = self.0.replicas.condition();
         self.0.transactions.peers().set_unreachable(condition.unreachable.keys().copied().collect());
-        raftsman_metadata::BrokerCondition { limits: self.0.config.limits, ..condition }
+        raftsman_metadata::BrokerCondition { limits: self.0.config.budgets.node_limits(&self.0.config), ..condition }
     }
 
     fn can_resume_directories(&self) -> bool {

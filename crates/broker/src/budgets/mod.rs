@@ -1,6 +1,7 @@
 //! The budgets for the state that clients make a broker keep: their limits, and who fills them.
 //!
-//! The rules are in [`ProducerBudget`] and [`Budgets`]. The controller enforces the limit on partitions.
+//! The rules are in [`ProducerBudget`] and [`Budgets`]. The controller enforces the limit on partitions. [`pool`] divides
+//! the broker's memory between them.
 
 mod pool;
 mod top_clients;
@@ -13,11 +14,11 @@ use raftsman_coordinator::runtime::{Budget, Budgets, Demand, Priority};
 use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
 use raftsman_metadata::MetadataImage;
 use raftsman_settings::{Setting, node};
-use raftsman_types::{Caller, ErrorCode, Principal, StateBudget};
+use raftsman_types::{Caller, ErrorCode, Principal};
 
-use crate::BrokerConfig;
 use crate::coordinator::RequestContext;
-use pool::{PRODUCERS, Pool, with_headroom};
+use pool::Partitions;
+pub(crate) use pool::follow_usage;
 pub use top_clients::ClientName;
 use top_clients::TopClients;
 
@@ -34,7 +35,7 @@ pub struct ClientBudgets {
     producer_activity: Mutex<Activity>,
     coordinator_activity: [Mutex<Activity>; Budget::ALL.len()],
     partition_activity: Mutex<Activity>,
-    pool: Mutex<Option<Pool>>,
+    partitions: Mutex<Partitions>,
 }
 
 #[derive(Debug, Default)]
@@ -80,51 +81,14 @@ pub struct BudgetStatus {
 }
 
 impl ClientBudgets {
-    /// Sets the limits from the dynamic settings, else from `server.properties`, else from the memory limit.
-    pub(crate) fn configure(&self, config: &BrokerConfig, image: &MetadataImage) {
-        let limit = |setting: Setting<i64>| {
-            let given = image.broker_setting(config.node_id, setting).or_else(|| setting.value_in(&config.raw));
-            given.and_then(|bytes| usize::try_from(bytes).ok())
-        };
-        let [transactions, groups, offsets] = Budget::ALL.map(|budget| limit(name_and_setting(budget).1));
-        let given = [transactions, groups, offsets, limit(node::PRODUCER_IDS_MAX_BYTES)];
-        let mut pool = self.pool.lock();
-        if pool.as_ref().is_none_or(|pool| pool.given != given) {
-            let limits = pool.insert(Pool::new(given, config.memory.client_state())).limits;
-            self.producers.memory.set_limit(limits[PRODUCERS]);
-            Budget::ALL.into_iter().for_each(|budget| self.coordinators.set_limit(budget, limits[budget as usize]));
-        }
-    }
-
-    /// Borrows memory for `budget` if `bytes` more would leave it little headroom. The producers' limit stays in force
-    /// even if they lend, because a flood of groups must not evict producers.
-    fn borrow_for(&self, budget: Budget, bytes: usize) {
-        let memory = |budget| self.coordinators.memory(budget);
-        // State that was loaded after a restart or a failover has not borrowed its memory yet.
-        let is_over_limit = |budget: &Budget| memory(*budget).used() > memory(*budget).limit();
-        if (with_headroom(memory(budget).used() + bytes) > memory(budget).limit()
-            || Budget::ALL.iter().any(is_over_limit))
-            && let Some(pool) = self.pool.lock().as_mut()
-        {
-            let [transactions, groups, offsets] = Budget::ALL.map(|budget| memory(budget).used());
-            let mut used = [transactions, groups, offsets, self.producers.memory.used()];
-            Budget::ALL.into_iter().filter(is_over_limit).for_each(|loaded| pool.lend_to(loaded as usize, used));
-            used[budget as usize] += bytes;
-            pool.lend_to(budget as usize, used);
-            Budget::ALL.into_iter().for_each(|budget| memory(budget).set_limit(pool.limits[budget as usize]));
-        }
-    }
-
     /// Decides whether a request to a coordinator may add state.
     pub(crate) fn admit(&self, demand: &Demand, sender: &RequestContext) -> Result<(), ErrorCode> {
-        self.borrow_for(demand.budget, demand.bytes);
         let is_admitted = self.coordinators.admits(demand);
         // What a transaction adds is released when it ends, so a busy producer is not responsible for a full budget.
-        let is_lasting = demand.priority != Priority::Routine || demand.budget == Budget::Groups;
-        if is_admitted && !is_lasting {
+        if is_admitted && demand.priority == Priority::Transaction {
             return Ok(());
         }
-        let limit = self.coordinators.memory(demand.budget).limit();
+        let limit = self.coordinators.limit(demand.budget);
         let client = ClientName::new(&sender.principal, sender.client_host.trim_start_matches('/'), &sender.client_id);
         let mut activity = self.coordinator_activity[demand.budget as usize].lock();
         if !is_admitted {
@@ -180,32 +144,29 @@ impl ClientBudgets {
     }
 
     pub(crate) fn top_partition_creator(&self, image: &MetadataImage) -> Option<ClientName> {
-        let total = image.partition_counts.live + image.partition_counts.deleted;
-        self.partition_activity.lock().clients.top(total.min(PARTITION_WINDOW)).cloned()
+        self.partition_activity.lock().clients.top(image.partition_counts.live.min(PARTITION_WINDOW)).cloned()
     }
 
     pub fn status(&self) -> Vec<BudgetStatus> {
-        // Loading a shard adds state without a request.
-        Budget::ALL.into_iter().for_each(|budget| self.borrow_for(budget, 0));
-        let status =
-            |(name, setting): (&'static str, Setting<i64>), memory: &StateBudget, activity: &Mutex<Activity>| {
-                let activity = activity.lock();
-                BudgetStatus {
-                    name,
-                    setting: setting.name(),
-                    used: memory.used(),
-                    limit: memory.limit(),
-                    rejections: activity.rejections,
-                    is_exceeded: is_recent(activity.rejected_at),
-                    client: activity.clients.top(memory.used().min(memory.limit())).cloned(),
-                }
-            };
-        let producers = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
-        let producers = status(producers, &self.producers.memory, &self.producer_activity);
+        let status = |(name, setting): (&'static str, Setting<i64>), used: usize, limit, activity: &Mutex<Activity>| {
+            let activity = activity.lock();
+            BudgetStatus {
+                name,
+                setting: setting.name(),
+                used,
+                limit,
+                rejections: activity.rejections,
+                is_exceeded: is_recent(activity.rejected_at),
+                client: activity.clients.top(used.min(limit)).cloned(),
+            }
+        };
+        let (names, memory) = (("producer_ids", node::PRODUCER_IDS_MAX_BYTES), &self.producers.memory);
+        let producers = status(names, memory.used(), memory.limit(), &self.producer_activity);
         let mut all =
             vec![BudgetStatus { is_exceeded: is_recent(self.producers.established_evicted_at()), ..producers }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {
-            all.push(status(name_and_setting(budget), self.coordinators.memory(budget), activity));
+            let (used, limit) = (self.coordinators.used(budget), self.coordinators.limit(budget));
+            all.push(status(name_and_setting(budget), used, limit, activity));
         }
         all
     }

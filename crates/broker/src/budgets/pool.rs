@@ -1,47 +1,101 @@
-//! Moves unused memory between the budgets that have their default size. The sum of their limits stays the same.
+//! Divides a broker's memory. Partitions and the coordinators' state share one pool, so a default budget rejects a
+//! request only if the pool is full. The buffers for requests and responses shrink as the pool fills, because that
+//! slows clients down but rejects nothing.
+
+use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_coordinator::runtime::Budget;
+use raftsman_metadata::{MetadataImage, NodeLimits};
+use raftsman_net::NetworkThreads;
+use raftsman_settings::{Setting, node};
 
-/// The index of the producers' budget, which follows those of the coordinators.
-pub(super) const PRODUCERS: usize = Budget::ALL.len();
+use super::{ClientBudgets, name_and_setting};
+use crate::BrokerConfig;
+use crate::api::BrokerState;
+use crate::config::MemoryBudgets;
 
-pub(super) type PerBudget<T> = [T; PRODUCERS + 1];
+const INTERVAL: Duration = Duration::from_secs(1);
 
-#[derive(Debug)]
-pub(super) struct Pool {
-    /// The sizes that an operator has set. Such a budget neither borrows nor lends.
-    pub given: PerBudget<Option<usize>>,
-    pub limits: PerBudget<usize>,
-    default: usize,
+#[derive(Debug, Default)]
+pub(super) struct Partitions {
+    /// The memory of all partitions, including those of deleted topics.
+    used: usize,
+    /// The budget that the controller was last given.
+    reported: usize,
 }
 
-/// The limit that leaves a budget room to grow, and keeps it below the threshold for warnings.
-pub(super) fn with_headroom(used: usize) -> usize {
-    used + used / 2
-}
-
-impl Pool {
-    pub fn new(given: PerBudget<Option<usize>>, default: usize) -> Pool {
-        Pool { given, limits: given.map(|bytes| bytes.unwrap_or(default)), default }
-    }
-
-    /// Raises the limit of `borrower` as far as it needs and the other budgets can spare.
-    pub fn lend_to(&mut self, borrower: usize, used: PerBudget<usize>) {
-        let wanted = with_headroom(used[borrower]);
-        for (lender, used) in used.into_iter().enumerate() {
-            if lender != borrower && self.given[lender].is_none() && self.given[borrower].is_none() {
-                let floor = self.default / if lender == PRODUCERS { 2 } else { 4 };
-                self.transfer(lender, with_headroom(used).max(floor), borrower, wanted);
-                // Borrowed headroom goes back to a budget that needs its own default.
-                self.transfer(lender, used.max(self.default), borrower, wanted.min(self.default));
-            }
+impl ClientBudgets {
+    /// Sets the limits from the dynamic settings, else from `server.properties`, else from the memory limit.
+    pub(crate) fn configure(&self, config: &BrokerConfig, image: &MetadataImage) {
+        let given = |setting: Setting<i64>| {
+            let given = image.broker_setting(config.node_id, setting).or_else(|| setting.value_in(&config.raw));
+            given.and_then(|bytes| usize::try_from(bytes).ok())
+        };
+        let mut partitions = self.partitions.lock();
+        partitions.used = (image.partition_bytes(config.node_id) + image.deleted_partition_bytes()) as usize;
+        self.producers.memory.set_limit(given(node::PRODUCER_IDS_MAX_BYTES).unwrap_or(config.memory.client_state()));
+        for budget in Budget::ALL {
+            self.coordinators.set_limit(budget, given(name_and_setting(budget).1));
         }
+        self.resize_pool(config, &partitions);
     }
 
-    fn transfer(&mut self, lender: usize, kept: usize, borrower: usize, wanted: usize) {
-        let bytes = self.limits[lender].saturating_sub(kept).min(wanted.saturating_sub(self.limits[borrower]));
-        self.limits[lender] -= bytes;
-        self.limits[borrower] += bytes;
+    fn resize_pool(&self, config: &BrokerConfig, partitions: &Partitions) {
+        let size = config.memory.state_pool();
+        self.coordinators.set_pool(size, self.producer_claim(config) + partitions.used.max(size / 64));
+    }
+
+    /// Producers keep their whole default budget, because a flood of groups must not evict them.
+    fn producer_claim(&self, config: &BrokerConfig) -> usize {
+        let memory = &self.producers.memory;
+        memory.used().max(memory.limit().min(config.memory.client_state()))
+    }
+
+    /// The limits that the controller has to enforce for this broker.
+    pub fn node_limits(&self, config: &BrokerConfig) -> NodeLimits {
+        let is_given = node::PARTITIONS_MAX_BYTES.value_in(&config.raw).is_some_and(|bytes| bytes >= 0);
+        if is_given || config.memory.limit.is_none() {
+            return config.limits;
+        }
+        let floor = self.coordinators.floor();
+        let taken = self.producer_claim(config) + self.coordinators.claimed();
+        let left = config.memory.state_pool().saturating_sub(taken).max(floor);
+        let mut partitions = self.partitions.lock();
+        // Each change becomes a metadata record, so small ones are not reported.
+        if left.abs_diff(partitions.reported) >= floor / 2 {
+            partitions.reported = left;
+        }
+        NodeLimits { partition_bytes: Some(partitions.reported as u64), ..config.limits }
+    }
+
+    /// The present budgets for requests and for responses. One that `server.properties` sets does not shrink.
+    pub fn buffer_limits(&self, config: &BrokerConfig) -> (usize, usize) {
+        let coordinators: usize = Budget::ALL.into_iter().map(|budget| self.coordinators.used(budget)).sum();
+        let state = self.partitions.lock().used + self.producers.memory.used() + coordinators;
+        let left = MemoryBudgets::within(config.memory.limit.map(|limit| {
+            let excess = state.saturating_sub(limit / 16);
+            limit.saturating_sub(excess)
+        }));
+        let limit = |setting: Setting<i64>, initial: usize, shrunk: usize| {
+            if setting.value_in(&config.raw).is_some_and(|bytes| bytes > 0) { initial } else { initial.min(shrunk) }
+        };
+        (
+            limit(node::QUEUED_MAX_REQUEST_BYTES, config.memory.requests, left.requests),
+            limit(node::QUEUED_MAX_RESPONSE_BYTES, config.memory.responses, left.responses),
+        )
+    }
+}
+
+/// Adapts the pool and the buffers to the state that requests add and remove.
+pub(crate) async fn follow_usage(state: Arc<BrokerState>, threads: Arc<NetworkThreads>) {
+    let (config, budgets) = (&*state.config, &state.config.budgets);
+    loop {
+        budgets.resize_pool(config, &budgets.partitions.lock());
+        let (requests, responses) = budgets.buffer_limits(config);
+        threads.set_request_limit(requests);
+        state.responses.set_limit(responses);
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 
@@ -49,25 +103,36 @@ impl Pool {
 mod tests {
     use super::*;
 
-    #[test]
-    fn unused_memory_is_lent_down_to_a_floor_and_returned() {
-        let mut pool = Pool::new([None; 4], 80);
-        for (borrower, used, limits) in [
-            (2, [0, 0, 50, 0], [80, 80, 80, 80]),
-            (2, [0, 40, 220, 70], [20, 60, 160, 80]),
-            (2, [0, 0, 220, 0], [20, 20, 240, 40]),
-            (1, [0, 40, 220, 0], [20, 40, 220, 40]),
-            (1, [0, 100, 0, 0], [20, 150, 110, 40]),
-        ] {
-            pool.lend_to(borrower, used);
-            assert_eq!(pool.limits, limits);
-        }
+    const MIB: usize = 1 << 20;
+
+    /// Returns the partition budget, the groups' budget and the two buffers of a node with 256 MiB, in MiB, after it has
+    /// loaded `offsets` and `partitions` MiB.
+    fn limits(settings: &[(&str, &str)], offsets: usize, partitions: usize) -> [usize; 4] {
+        let mut config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
+        config.raw.extend(settings.iter().map(|(key, value)| ((*key).into(), (*value).into())));
+        config.limits.partition_bytes = Some(77 << 20);
+        let mut image = MetadataImage::default();
+        image.partition_counts.live = partitions * 512;
+        let budgets = &config.budgets;
+        budgets.configure(&config, &image);
+        let mut charge = budgets.coordinators.charge(Budget::Offsets);
+        charge.set(offsets * MIB);
+        let (requests, responses) = budgets.buffer_limits(&config);
+        let for_partitions = budgets.node_limits(&config).partition_bytes.unwrap() as usize;
+        [for_partitions, budgets.coordinators.limit(Budget::Groups), requests, responses].map(|bytes| bytes / MIB)
     }
 
     #[test]
-    fn a_given_size_is_fixed_even_if_it_is_zero() {
-        let mut pool = Pool::new([Some(0), Some(500), None, None], 80);
-        (0..PRODUCERS).for_each(|borrower| pool.lend_to(borrower, [900, 0, 900, 0]));
-        assert_eq!(pool.limits, [0, 500, 120, 40]);
+    fn each_budget_gets_what_the_others_leave_and_the_buffers_shrink() {
+        assert_eq!(limits(&[], 0, 0), [144, 144, 48, 32]);
+        assert_eq!(limits(&[], 100, 0), [47, 47, 32, 21]);
+        assert_eq!(limits(&[], 0, 100), [144, 47, 32, 21]);
+        assert_eq!(limits(&[], 300, 0), [2, 2, 16, 8]);
+    }
+
+    #[test]
+    fn a_given_size_is_fixed() {
+        let given = [("partitions.max.bytes", "1"), ("groups.max.bytes", "0"), ("queued.max.request.bytes", "1")];
+        assert_eq!(limits(&given, 100, 0), [77, 0, 48, 21]);
     }
 }

@@ -39,8 +39,13 @@ impl MemoryBudgets {
     pub const MAX_HTTP_RESPONSES: usize = 128 * MIB;
     pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
-    /// The default for each of the four budgets of client state: producer IDs, transactional IDs, groups and offsets.
-    /// They share the memory that is left after the default buffers, an eighth for partitions, and the process itself.
+    /// The memory that partitions, producer IDs, transactional IDs, groups and offsets share by default. The rest is for
+    /// the process itself and for the buffers, which shrink as this memory fills.
+    pub fn state_pool(&self) -> usize {
+        self.limit.map_or(usize::MAX, |limit| (limit / 4 * 3).saturating_sub(32 * MIB).max(limit / 4))
+    }
+
+    /// The default size of a cache of client state that evicts its entries, such as producer IDs and fetch sessions.
     pub fn client_state(&self) -> usize {
         let Some(limit) = self.limit else { return 1024 * MIB };
         let others = MemoryBudgets::within(self.limit).buffers() + limit / 8 + 40 * MIB;

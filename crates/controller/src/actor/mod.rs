@@ -262,7 +262,7 @@ impl<R: Rng> Actor<R> {
                 self.controllers = controllers;
                 self.register_controllers();
             }
-            Event::LimitsSurveyed(all) => all.into_iter().for_each(|(node, limits)| self.take_limits(node, limits)),
+            Event::LimitsSurveyed(all) => self.take_surveyed_limits(all),
             Event::Tick => self.tick(now, effects),
         }
         self.check_isolation(now, effects);

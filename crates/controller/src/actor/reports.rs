@@ -129,9 +129,18 @@ impl<R: Rng> Actor<R> {
         self.take_limits(sender.broker, heartbeat.condition.limits);
     }
 
+    /// Stores the controllers' limits. A node that is also a running broker reports more exact ones in its heartbeats.
+    pub(super) fn take_surveyed_limits(&mut self, all: Vec<(BrokerId, NodeLimits)>) {
+        for (node, limits) in all {
+            if !self.applied.is_active(node) {
+                self.take_limits(node, limits);
+            }
+        }
+    }
+
     /// Stores a node's limits, which apply immediately. They are also written to the metadata if its level allows that,
     /// so that the next active controller knows the limits of a node that is down.
-    pub(super) fn take_limits(&mut self, node: BrokerId, limits: NodeLimits) {
+    fn take_limits(&mut self, node: BrokerId, limits: NodeLimits) {
         self.reports.received.limits.insert(node, limits);
         if limits_record(&self.applied, node, limits).is_some() {
             self.request_internally(Internal::RecordLimits);

@@ -42,7 +42,7 @@ impl Groups {
         }
         let classic = self.classic.get(id);
         let (priority, bytes) = match state.group(id) {
-            Some(group) if group.is_managed() && !group.offsets.is_empty() => (Priority::Routine, bytes),
+            Some(group) if group.is_managed() && !group.offsets.is_empty() => (Priority::Rejoin, bytes),
             None if classic.is_none_or(|group| !group.is_in_use()) => (Priority::New, GROUP_BYTES + id.len() + bytes),
             _ => (Priority::Growth, bytes),
         };
@@ -84,7 +84,7 @@ fn commit_demand(state: &State, request: &OffsetCommitRequest, is_transactional:
         }
     }
     let (priority, held) = match group {
-        _ if growth == 0 => (Priority::Routine, 0),
+        _ if growth == 0 => (Priority::Transaction, 0),
         Some(group) if !group.offsets.is_empty() => (Priority::Growth, state.bytes(id, Budget::Offsets)),
         _ => {
             growth += GROUP_BYTES + id.len();

@@ -34,7 +34,7 @@ pub(super) fn demand(state: &State, request: &Request) -> Option<Demand> {
             let bytes = request.partitions.difference(&stored.partitions).map(partition_bytes).sum();
             // A flood of new ids must not take the whole reserve by leaving their first transactions open.
             let is_first = stored.status == Status::Empty && stored.producer.epoch.0 == 0;
-            let priority = if is_first { Priority::Growth } else { Priority::Routine };
+            let priority = if is_first { Priority::Growth } else { Priority::Transaction };
             let held = stored.partitions.len() * PARTITION_BYTES;
             // All clients and partition leaders retry this error. There is room again when other transactions end.
             Some(Demand { budget, priority, bytes, held, error: ErrorCode::CoordinatorLoadInProgress })

@@ -46,11 +46,11 @@ fn limited<M: Machine>(config: M::Config) -> BenchOf<M> {
 }
 
 fn set_limits<M: Machine>(bench: &BenchOf<M>, bytes: usize) {
-    Budget::ALL.into_iter().for_each(|budget| bench.budgets.set_limit(budget, bytes));
+    Budget::ALL.into_iter().for_each(|budget| bench.budgets.set_limit(budget, Some(bytes)));
 }
 
 fn used<M: Machine>(bench: &BenchOf<M>) -> usize {
-    Budget::ALL.into_iter().map(|budget| bench.budgets.memory(budget).used()).sum()
+    Budget::ALL.into_iter().map(|budget| bench.budgets.used(budget)).sum()
 }
 
 fn admission<M: Machine>(bench: &mut BenchOf<M>, version: i16, request: &M::Request) -> Result<(), ErrorCode> {
@@ -143,7 +143,7 @@ fn an_established_group_works_during_floods_and_far_above_the_budget() {
 #[test]
 fn groups_that_join_before_they_commit_leave_the_reserve_to_established_groups() {
     let mut bench: Bench = limited(CoordinatorConfig::default());
-    bench.budgets.set_limit(Budget::Groups, usize::MAX);
+    bench.budgets.set_limit(Budget::Groups, Some(usize::MAX));
     assert_eq!(send(&mut bench, "commit app offsets=t-0:1"), Ok(()));
     for number in 1..400 {
         assert_eq!(send(&mut bench, &format!("beat g{number} member=a topics=t")), Ok(()));
@@ -151,7 +151,7 @@ fn groups_that_join_before_they_commit_leave_the_reserve_to_established_groups()
     }
     let error = flood("commit g{} offsets=t-0:1 metadata={long}", |line| send(&mut bench, line));
     assert_eq!(error, ErrorCode::CoordinatorLoadInProgress);
-    assert!((LIMIT..=LIMIT + RESERVE / 4).contains(&bench.budgets.memory(Budget::Offsets).used()));
+    assert!((LIMIT..=LIMIT + RESERVE / 4).contains(&bench.budgets.used(Budget::Offsets)));
     for line in
         ["commit app offsets=t-1:1,t-2:1 metadata={long}", "commit-in app offsets=t-3:1", "beat app member=a topics=t"]
     {

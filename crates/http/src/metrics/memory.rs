@@ -13,8 +13,9 @@ use crate::memory::{PROXY_REQUESTS, RESPONSES};
 pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<NetworkMetrics>]) {
     let (sizes, responses) = (&broker.config.memory, &broker.responses);
     let (recent_batches, pending_appends) = broker.replicas.measure_memory();
+    let (requests, _) = broker.config.budgets.buffer_limits(&broker.config);
     let mut budgets = vec![
-        ("requests", sizes.requests, networks.iter().map(|network| network.request_bytes()).sum()),
+        ("requests", requests, networks.iter().map(|network| network.request_bytes()).sum()),
         ("responses", responses.limit(), responses.used()),
         ("receive_buffers", sizes.receive_buffers, networks.iter().map(|network| network.receive_buffer_bytes()).sum()),
         ("pinned_pages", sizes.pinned_pages, broker.config.zero_copy.pinned_bytes()),

@@ -8,7 +8,10 @@ use super::table::{PARTITION_BUDGET, PARTITION_BUDGET_USED};
 pub(super) fn write(page: &mut Page, broker: Option<&BrokerState>, controller: Option<&ControllerMeasures>) {
     let of_broker = broker.map(|broker| {
         let (image, config) = (broker.metadata.load(), &broker.config);
-        (image.partition_bytes(config.node_id), image.partition_budget(config.node_id, config.limits))
+        (
+            image.partition_bytes(config.node_id),
+            image.partition_budget(config.node_id, config.budgets.node_limits(config)),
+        )
     });
     let Some((used, budget)) = of_broker.or(controller.map(|it| (it.partition_bytes, it.partition_budget))) else {
         return;

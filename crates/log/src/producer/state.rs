@@ -5,9 +5,13 @@ use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType, NO_SEQUENC
 use raftsman_types::{CollectMap, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::budget::ProducerCounts;
-use super::entry::{BATCHES_PER_PRODUCER, ProducerEntry};
+use super::entry::{BATCHES_PER_PRODUCER, NOT_SEEN, ProducerEntry};
 use super::unreplicated::UnreplicatedTransactions;
 use crate::error::AppendError;
+
+/// A producer that has not written for this long has no batch left to retry. The default delivery timeout is 2 minutes in
+/// Java and 5 in librdkafka.
+const IDLE_MS: i64 = 15 * 60 * 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ProducerState {
@@ -323,9 +327,10 @@ impl ProducerState {
         ProducerCounts { new: self.new_count, established }
     }
 
-    /// Evicts the producers in excess of `limits`. Three quarters of each limit go to the most recently active
-    /// producers, which are the most likely to retry. The rest goes to the lowest ids. Ids are allocated in ascending
-    /// order, so these belong to the producers that were running before a flood began.
+    /// Evicts the producers in excess of `limits`. A quarter of each limit goes to the lowest ids. Ids are allocated in
+    /// ascending order, so these belong to the producers that were running before a flood began. Half of the limit for
+    /// established producers goes to the lowest ids that are not idle: a flood's producers become idle, so a producer
+    /// that keeps writing outranks them whenever it has started. The rest goes to the most recently active producers.
     pub(super) fn evict(&mut self, limits: ProducerCounts) {
         let counts = self.counts();
         for (is_new, count, limit) in [(true, counts.new, limits.new), (false, counts.established, limits.established)]
@@ -333,11 +338,17 @@ impl ProducerState {
             if count <= limit {
                 continue;
             }
+            let seen = self.producers.values().map(|entry| entry.seen_at).filter(|at| *at != NOT_SEEN);
+            let idle_before = seen.max().unwrap_or(0).saturating_sub(IDLE_MS);
+            let recent = if is_new { limit - limit / 4 } else { limit.div_ceil(4) };
             let newest_first = self.entries().into_iter().rev();
-            let idle = newest_first.filter(|(_, entry)| entry.transaction_start < 0 && entry.is_new() == is_new);
-            let mut older: Vec<ProducerId> = idle.skip(limit - limit / 4).map(|(id, _)| id).collect();
+            let evictable = newest_first.filter(|(_, entry)| entry.transaction_start < 0 && entry.is_new() == is_new);
+            let ranked = evictable.skip(recent).enumerate();
+            let mut older: Vec<(ProducerId, Option<usize>)> =
+                ranked.map(|(rank, (id, entry))| (id, (entry.seen_at < idle_before).then_some(rank))).collect();
             older.sort_unstable();
-            for entry in older.iter().skip(limit / 4).filter_map(|id| self.producers.remove(id)) {
+            older[limit / 4..].sort_unstable_by_key(|(id, idle_rank)| (*idle_rank, *id));
+            for entry in older.iter().skip(limit - recent).filter_map(|(id, _)| self.producers.remove(id)) {
                 self.forgotten_marker = self.forgotten_marker.max(entry.last_marker);
                 self.new_count -= usize::from(is_new);
             }

@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 /// could deadlock.
 #[derive(Debug)]
 pub struct ByteBudget {
-    limit: usize,
+    limit: AtomicUsize,
     used: AtomicUsize,
     overdrawn: AtomicBool,
     freed: Arc<Notify>,
@@ -19,16 +19,22 @@ pub struct ByteBudget {
 impl ByteBudget {
     pub fn new(limit: usize) -> Arc<ByteBudget> {
         Arc::new(ByteBudget {
-            limit,
+            limit: AtomicUsize::new(limit),
             used: AtomicUsize::new(0),
             overdrawn: AtomicBool::new(false),
             freed: Arc::default(),
         })
     }
 
+    pub(crate) fn set_limit(&self, limit: usize) {
+        if self.limit.swap(limit, Ordering::Relaxed) < limit {
+            self.freed.notify_waiters();
+        }
+    }
+
     /// Whether the budget is exhausted. While it is, only one [`Charge`] at a time may grow, to complete its frame.
     pub(crate) fn is_spent(&self) -> bool {
-        self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit
+        self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit.load(Ordering::Relaxed)
     }
 
     /// The total bytes of all current [`Charge`]s.
@@ -47,7 +53,7 @@ impl ByteBudget {
     }
 
     fn take(&self, bytes: usize) -> bool {
-        let fits = |used: usize| used.checked_add(bytes).filter(|sum| *sum <= self.limit);
+        let fits = |used: usize| used.checked_add(bytes).filter(|sum| *sum <= self.limit.load(Ordering::Relaxed));
         self.used.fetch_update(Ordering::AcqRel, Ordering::Relaxed, fits).is_ok()
     }
 }

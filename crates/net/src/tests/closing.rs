@@ -1,4 +1,6 @@
 use std::io::{Read, Write};
+use std::net::Shutdown;
+use std::time::Duration;
 
 use super::{config, eventually, request, response, serve};
 
@@ -16,4 +18,20 @@ fn a_requested_close_delivers_all_responses_and_executes_no_later_request() {
     }
     assert_eq!(socket.read(&mut [0]).expect("the connection is not reset"), 0);
     assert_eq!(*net.log.begun.lock(), [1, 2, 3]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_half_closed_connection_stays_open_while_its_requests_make_progress() {
+    let net = serve(config());
+    let mut socket = net.connect();
+    // The responses exceed the socket buffers, and reading them takes longer than the 10 s for a closing connection.
+    let ids = 0..120;
+    socket.write_all(&Vec::from_iter(ids.clone().flat_map(|id| request(b'b', id)))).unwrap();
+    socket.shutdown(Shutdown::Write).unwrap();
+    for id in ids {
+        assert_eq!(response(&mut socket)[0], id);
+        std::thread::sleep(Duration::from_millis(130));
+    }
+    assert_eq!(socket.read(&mut [0]).expect("the connection is not reset"), 0);
 }

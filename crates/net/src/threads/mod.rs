@@ -82,6 +82,11 @@ impl NetworkThreads {
         Ok(())
     }
 
+    /// Changes the memory for requests. Requests that were already read keep theirs.
+    pub fn set_request_limit(&self, bytes: usize) {
+        self.shared.budget.set_limit(bytes);
+    }
+
     /// The request memory budget that all connections share.
     #[cfg(test)]
     pub(crate) fn budget(&self) -> &Arc<ByteBudget> {

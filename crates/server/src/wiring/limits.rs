@@ -1,12 +1,14 @@
+use raftsman_broker::config::MemoryBudgets;
 use raftsman_config::Settings;
 use raftsman_metadata::NodeLimits;
 use raftsman_settings::node;
 
-/// Returns the limits on new partitions that this node reports to the active controller.
+/// Returns the limits on new partitions that this node reports to the active controller. A broker lowers the
+/// default partition budget by its other state.
 pub(super) fn node_limits(settings: &Settings, memory_limit: Option<usize>) -> NodeLimits {
     let given = settings.get(node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes >= 0).map(i64::unsigned_abs);
     NodeLimits {
-        partition_bytes: given.or(memory_limit.map(|limit| limit as u64 / 3)),
+        partition_bytes: given.or(memory_limit.map(|_| MemoryBudgets::within(memory_limit).state_pool() as u64)),
         min_replication_factor: settings.get(node::TOPIC_MIN_REPLICATION_FACTOR),
         max_partitions: settings.get(node::TOPIC_MAX_PARTITIONS),
     }

@@ -309,7 +309,7 @@ mod tests {
             controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
         assert_eq!((controller.voters.len(), controller.defaults.min_insync_replicas), (1, None));
         let mut defaults = ClusterSettings::default();
-        defaults.limits.partition_bytes = broker.memory.limit.map(|limit| limit as u64 / 3);
+        defaults.limits.partition_bytes = broker.memory.limit.map(|_| broker.memory.state_pool() as u64);
         assert_eq!(controller.defaults, defaults);
         assert_eq!((controller.advertised_port, controller.raft), (9093, RaftTimings::default()));
     }

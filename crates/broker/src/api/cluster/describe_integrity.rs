@@ -75,9 +75,8 @@ fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
     });
     let (image, config) = (ctx.state.metadata.load(), &ctx.state.config);
     let used = image.partition_bytes(config.node_id);
-    let name = if image.deleted_partition_bytes() > used / 4 { "retained_partitions" } else { "partitions" };
-    let partitions = image.partition_budget(config.node_id, config.limits).map(|limit| DescribedBudget {
-        name: name.into(),
+    let partitions = image.partition_budget(config.node_id, budgets.node_limits(config)).map(|limit| DescribedBudget {
+        name: "partitions".into(),
         setting: PARTITIONS_MAX_BYTES.name().into(),
         used: used as i64,
         limit: i64::try_from(limit).unwrap_or(i64::MAX),

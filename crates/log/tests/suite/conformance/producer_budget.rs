@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use raftsman_log::{LogConfig, PRODUCER_BYTES, ProducerBudget};
-use raftsman_types::Offset;
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::rig::{NOW, Rig, producer_batch};
 
@@ -131,6 +131,36 @@ fn evictions_of_established_producers_are_reported_separately() {
         assert!(broker.budget.evicted.get() > 0);
         assert_eq!(broker.budget.evicted_established.get() > 0, batches == 2);
         assert_eq!(broker.budget.established_evicted_at().is_some(), batches == 2);
+    }
+}
+
+/// A flood adds a producer with three batches every 10 s. Long-lived producers start before it and during it. Each
+/// writes every 10 minutes, and a retry of its last batch must be recognized at any time.
+#[test]
+fn a_flood_of_producers_with_several_batches_displaces_no_producer_that_keeps_writing() {
+    const BEFORE: i64 = 40;
+    const DURING: i64 = 300;
+    let mut rig = Rig::new(LogConfig { max_producer_ids: 96, ..LogConfig::default() });
+    let mut write = |step: i64, producer: i64, sequence: i32| {
+        let (batch, now) = (producer_batch(producer, 0, sequence, 1), WallTime(NOW.0 + step * 10_000));
+        rig.log.append_as_leader(batch, LeaderEpoch(0), now).expect("appended").duplicate_of.is_some()
+    };
+    let mut sequences: BTreeMap<i64, i32> = BTreeMap::new();
+    for step in 0..600 {
+        (0..3).for_each(|sequence| assert!(!write(step, step, sequence)));
+        if step < BEFORE || step == DURING {
+            sequences.insert(step, 2);
+        }
+        for (&producer, sequence) in &mut sequences {
+            if step % 60 == 0 {
+                *sequence += 1;
+                assert!(!write(step, producer, *sequence));
+            }
+            // A producer that starts during the flood looks like the others until these are idle.
+            if step % 20 == 19 && (producer < BEFORE || step >= DURING + 120) {
+                assert!(write(step, producer, *sequence), "producer {producer} is forgotten in step {step}");
+            }
+        }
     }
 }
 
