@@ -145,3 +145,20 @@ fn the_messages_lead_out_of_a_new_cluster_that_two_wiped_nodes_have_formed() {
     cluster.start_nodes();
     finish_recovery(&cluster);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_node_with_an_unreadable_store_can_be_reformed() {
+    let mut cluster = ProcessCluster::prepare(&raftsman_testkit::ClusterOptions::new(1, &[]));
+    cluster.start_nodes();
+    cluster.node(1).write_settings_file();
+    create_topic(&cluster, "1");
+    produce(&cluster, "kept");
+    stop(&mut cluster, 1);
+    // Reading the start of this file fails with EIO.
+    let unreadable = cluster.node(1).data().join("__cluster_metadata-0/store/unreadable");
+    std::os::unix::fs::symlink("/proc/self/mem", unreadable).expect("a link can be created");
+    assert_reform(cluster.node(1), &[], true, &["the disk cannot read"]);
+    cluster.start_nodes();
+    finish_recovery(&cluster);
+}
