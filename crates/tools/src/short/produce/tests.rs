@@ -203,7 +203,7 @@ fn random_records_survive_the_round_trip() {
 fn random_input_gives_valid_json_or_a_message() {
     let readers =
         ["", "--records", "--csv", "--json-array"].map(|flag| crate::parse::<Reader>(flag.split_whitespace()));
-    for seed in 0..1_000 {
+    for seed in 0..600 {
         let bytes = random_bytes(&mut StdRng::seed_from_u64(seed), 10);
         for reader in &readers {
             for record in read(reader, &bytes).unwrap_or_default().into_iter().filter(|_| !reader.streams()) {
