@@ -123,7 +123,6 @@ impl Session {
     }
 
     async fn register(&mut self) -> Result<(), String> {
-        let mut last_logged = None;
         let mut rejections = DuplicateRejections::default();
         loop {
             let missing = self.observer.missing();
@@ -157,9 +156,8 @@ impl Session {
                     }
                 }
             };
-            if last_logged.as_ref() != Some(&trouble) {
+            if crate::retry_log::is_new(&format!("registering broker {}", self.broker_status.node_id), &trouble) {
                 tracing::warn!(broker = %self.broker_status.node_id, "not registered yet: {trouble}");
-                last_logged = Some(trouble);
             }
             tokio::time::sleep(wait).await;
         }
