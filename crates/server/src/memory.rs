@@ -85,7 +85,7 @@ mod tests {
     #[test]
     fn client_state_gets_the_memory_that_is_left() {
         assert_eq!([128, 256, 512, 2048, 8192].map(|mib| with(&[], mib).client_state() / MIB), [4, 8, 26, 134, 1024]);
-        assert_eq!([32, 128, 256, 512, 2048].map(|mib| with(&[], mib).state_pool() / MIB), [8, 64, 160, 352, 1504]);
+        assert_eq!([32, 128, 256, 512, 2048].map(|mib| with(&[], mib).state_pool() / MIB), [8, 40, 112, 256, 1120]);
     }
 
     #[test]

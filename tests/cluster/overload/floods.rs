@@ -24,7 +24,7 @@ use crate::cluster::wire;
 pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
 /// A node with 256 MiB has space for at least this many topics of that size.
-const TOPICS: usize = 160;
+const TOPICS: usize = 110;
 const CONNECTIONS: usize = 16;
 const IN_FLIGHT: usize = 8;
 const MAX_ATTEMPTS: usize = 600;

@@ -124,10 +124,10 @@ mod tests {
 
     #[test]
     fn each_budget_gets_what_the_others_leave_and_the_buffers_shrink() {
-        assert_eq!(limits(&[], 0, 0), [144, 144, 48, 32]);
-        assert_eq!(limits(&[], 100, 0), [47, 47, 32, 21]);
-        assert_eq!(limits(&[], 0, 100), [144, 47, 32, 21]);
-        assert_eq!(limits(&[], 300, 0), [2, 2, 16, 8]);
+        assert_eq!(limits(&[], 0, 0), [98, 98, 48, 32]);
+        assert_eq!(limits(&[], 80, 0), [20, 20, 36, 24]);
+        assert_eq!(limits(&[], 0, 80), [98, 20, 36, 24]);
+        assert_eq!(limits(&[], 300, 0), [1, 1, 16, 8]);
     }
 
     #[test]

@@ -40,9 +40,9 @@ impl MemoryBudgets {
     pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
     /// The memory that partitions, producer IDs, transactional IDs, groups and offsets share by default. The rest is for
-    /// the process itself and for the buffers, which shrink as this memory fills.
+    /// the process, the buffers, the peaks of a restart, and freed memory that the allocator cannot reuse for other state.
     pub fn state_pool(&self) -> usize {
-        self.limit.map_or(usize::MAX, |limit| (limit / 4 * 3).saturating_sub(32 * MIB).max(limit / 4))
+        self.limit.map_or(usize::MAX, |limit| (limit / 16 * 9).saturating_sub(32 * MIB).max(limit / 4))
     }
 
     /// The default size of a cache of client state that evicts its entries, such as producer IDs and fetch sessions.

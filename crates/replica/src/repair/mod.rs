@@ -121,7 +121,10 @@ impl ReplicaManager {
                 outcome.skipped.extend(self.attempt_repair(key, Some(offsets.clone())).await);
             }
             let of_objects = self.skip_corrupt_objects(at, &offsets).await;
-            outcome.skipped.extend(of_objects.skipped.into_iter().chain(dropped));
+            outcome.skipped.extend(of_objects.skipped);
+            if outcome.skipped.is_empty() {
+                outcome.skipped.extend(dropped);
+            }
             let overlaps = |left: &Range<Offset>| left.start < offsets.end && offsets.start < left.end;
             let is_left = |left: &Corruption| left.at == at && left.offsets.as_ref().is_none_or(overlaps);
             let left = self.repair_status().findings.into_iter().find(is_left);

@@ -101,7 +101,7 @@ impl ReplicaManager {
         if in_failed > 0 {
             tracing::error!(
                 replicas = in_failed,
-                "replicas are offline because their log directory has failed: repair it and restart the broker"
+                "replicas are offline because their log directory is offline: an earlier log line has the cause"
             );
         }
         absent.set_missing(missing);
