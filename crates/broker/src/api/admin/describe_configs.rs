@@ -10,7 +10,7 @@ use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult as Entry, DescribeConfigsResponse,
     DescribeConfigsResult, DescribeConfigsSynonym as Synonym,
 };
-use raftsman_settings::{ConfigKey, ConfigUpdate, GroupSettings, MetricsSubscription, TopicConfig};
+use raftsman_settings::{ConfigKey, ConfigUpdate, GroupSettings, MetricsSubscription, TopicConfig, node};
 use raftsman_types::{ErrorCode, TopicId, validate_topic_name};
 
 use crate::api::admin::forward::Outcome;
@@ -77,7 +77,9 @@ impl<S: Node> Description<'_, S> {
                 self.topic(name)
             }
             Some(ConfigResourceType::Broker) => {
-                self.authorize(Resource::Cluster)?;
+                if !self.asks_only_for_registry() {
+                    self.authorize(Resource::Cluster)?;
+                }
                 self.broker(name)
             }
             Some(ConfigResourceType::Group) => {
@@ -98,6 +100,12 @@ impl<S: Node> Description<'_, S> {
             }
             None => Err(invalid(format!("Unsupported resource type: {}", self.resource.resource_type))),
         }
+    }
+
+    /// Like the brokers' addresses in Metadata, the address of the schema registry needs no permission.
+    fn asks_only_for_registry(&self) -> bool {
+        let key = node::SCHEMA_REGISTRY_LISTENER.name();
+        self.named.as_ref().is_some_and(|named| named.len() == 1 && named.contains(key))
     }
 
     fn authorize(&self, resource: Resource<'_>) -> Result<(), Outcome> {

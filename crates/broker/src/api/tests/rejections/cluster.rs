@@ -62,6 +62,29 @@ pub(super) async fn settings() {
 }
 
 #[tokio::test]
+async fn only_the_address_of_the_registry_needs_no_permission() {
+    const KEY: &str = "schema.registry.listener";
+    let sole = coordinator();
+    deny(&sole.broker, CLIENT, &[(Operation::DescribeConfigs, C)]);
+    for (resource_type, keys, error_code) in [
+        (4, &[KEY][..], 0),
+        (4, &[KEY, "log.dirs"], 31),
+        (4, &["log.dirs"], 31),
+        (4, &[], 31),
+        (8, &[KEY], 31),
+        (16, &[KEY], 31),
+    ] {
+        let mut request = message!(describe_configs::DescribeConfigsRequest { resources: [{ resource_name: "1" }] });
+        request.resources[0].resource_type = resource_type;
+        request.resources[0].configuration_keys = Some(keys.iter().copied().map(Str::from).collect());
+        let response = sole.broker.ask(&request, 4).await.unwrap();
+        let names = Vec::from_iter(response.results[0].configs.iter().map(|entry| entry.name.as_str()));
+        let expected = if error_code == 0 { vec![KEY] } else { Vec::new() };
+        assert_eq!((response.results[0].error_code, names), (error_code, expected), "{resource_type} {keys:?}");
+    }
+}
+
+#[tokio::test]
 pub(super) async fn at_a_controller() {
     let broker = coordinator().broker;
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
