@@ -59,6 +59,8 @@ enum Operator {
 struct Literal {
     text: String,
     is_quoted: bool,
+    /// Whether it names a whole day. `kind` then has the day's start.
+    is_day: bool,
     kind: Kind,
 }
 
@@ -201,7 +203,9 @@ impl Literal {
             .or_else(|| uuid::parse(&text).map(Kind::Uuid))
             .or_else(|| relative_time_ms(&text, now_ms).map(|ms| Kind::Relative(i128::from(ms) * 1_000_000)))
             .or_else(|| unix_time_ns(text.strip_prefix('@')?).map(Kind::Relative));
-        Self { text, is_quoted, kind: kind.unwrap_or(Kind::Text) }
+        let is_day = time::date(text.trim()).is_some()
+            || ["today", "yesterday"].iter().any(|word| text.trim().eq_ignore_ascii_case(word));
+        Self { text, is_quoted, is_day, kind: kind.unwrap_or(Kind::Text) }
     }
 
     /// `None` if the value has another type.
@@ -212,12 +216,13 @@ impl Literal {
         let is_equal = || self.order_of(text, is_string).map(Ordering::is_eq);
         match (operator, &self.kind) {
             (Operator::Contains, _) => Some(text.to_uppercase().contains(&self.text.to_uppercase())),
-            // Only the start of a date, such as 2024-05, sorts like the times that it is compared with.
-            (Operator::Order(_), Kind::Text) if self.text.find('-') != Some(4) && time::moment(text).is_some() => None,
+            (Operator::Order(_), Kind::Text) if time::moment(text).is_some() && !self.sorts_like(text) => None,
+            (Operator::Order(accepts), _) if accepts(Ordering::Equal) && self.is_day_of(text) => Some(true),
             (Operator::Order(accepts), _) => self.order_of(text, is_string).map(accepts),
+            (_, Kind::Text) if self.text.find('-') == Some(4) && time::moment(text).is_some() => None,
+            _ if self.is_day_of(text) => Some(true),
             // The postal code "0150" is not "150".
             (_, Kind::Number(_)) if is_string && self.is_quoted => Some(text == self.text),
-            (_, Kind::Relative(_)) if is_string => is_equal().or(Some(text == self.text)),
             _ if is_string => is_equal(),
             _ if text.eq_ignore_ascii_case(&self.text) => Some(true),
             _ if is_boolean(text) && is_boolean(&self.text) => Some(false),
@@ -225,19 +230,40 @@ impl Literal {
         }
     }
 
+    fn is_day_of(&self, text: &str) -> bool {
+        let (Kind::Moment(start) | Kind::Relative(start)) = self.kind else { return false };
+        self.is_day && instant(text).is_some_and(|nanos| (start..start + time::DAY).contains(&nanos))
+    }
+
+    /// Whether the literal is the valid start of a time, such as 2024-05, and is written like this `timestamp`.
+    fn sorts_like(&self, timestamp: &str) -> bool {
+        let length = self.text.len();
+        let completed = "0000-01-01T00:00:00".get(length..).map(|rest| format!("{}{rest}", self.text));
+        matches!(length, 5 | 7 | 8 | 11 | 13 | 14 | 17)
+            && completed.is_some_and(|text| time::moment(&text).is_some())
+            && self.text.get(10..11).is_none_or(|separator| timestamp.get(10..11).is_none_or(|it| it == separator))
+    }
+
     /// How a field compares with the literal. Strings can be numbers, as Protobuf's `int64` is, and numbers can be
     /// Unix times.
     fn order_of(&self, text: &str, is_string: bool) -> Option<Ordering> {
-        let moment = || time::moment(text).map(|(nanos, _)| nanos);
+        let as_text = || is_string.then(|| text.cmp(&self.text));
         match &self.kind {
             Kind::Number(number) => match Decimal::parse(text) {
                 Some(field) => Some(field.compare(number)),
-                None => Some(moment()?.cmp(&unix_time_ns(&self.text)?)),
+                None => Some(time::moment(text)?.0.cmp(&unix_time_ns(&self.text)?)),
             },
-            Kind::Moment(nanos) | Kind::Relative(nanos) => Some(moment().or_else(|| unix_time_ns(text))?.cmp(nanos)),
+            Kind::Moment(nanos) => Some(instant(text)?.cmp(nanos)),
+            // The seat 14d is no age.
+            Kind::Relative(nanos) => instant(text).map(|field| field.cmp(nanos)).or_else(as_text),
             Kind::TimeOfDay(nanos) => Some(time::time_of_day(text)?.cmp(nanos)),
             Kind::Uuid(bytes) => Some(uuid::parse(text)?.cmp(bytes)),
-            Kind::Text => is_string.then(|| text.cmp(&self.text)),
+            Kind::Text => as_text(),
         }
     }
+}
+
+/// Nanoseconds since 1970, from ISO 8601 or a Unix time.
+fn instant(text: &str) -> Option<i128> {
+    time::moment(text).map(|(nanos, _)| nanos).or_else(|| unix_time_ns(text))
 }
