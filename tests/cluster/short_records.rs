@@ -42,6 +42,9 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
     let streamed = "{ echo first; raftsman consume copy --from 2 --follow -n 1 --values >&2; } | raftsman produce copy";
     let binary_key = r#"echo '{"key": "AAAABw==", "key_encoding": "base64", "value": 1}' | raftsman produce ids --records
         echo X | raftsman produce ids -k 7 --null-marker X"#;
+    // crc32 happens to put the first key where it was placed by hand.
+    let by_chance = r#"echo x | raftsman produce strict -k test -p 4; echo v | raftsman produce strict -k a
+        raftsman consume strict | awk '{print $4, "in", $1}'"#;
     let tombstones = "seq 1 30 | sed 's/$/:v/' | raftsman produce keyed --key-separator : --partitioner crc32
         seq 1 30 | sed 's/$/:X/' | raftsman produce keyed --key-separator : --null-marker X
         raftsman consume keyed --json | raftsman produce keyed-copy --records
@@ -60,6 +63,11 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
             (binary_key, 0, "WARN the keys of ids are binary"),
             (streamed, 0, "first\n"),
             (&format!("({tombstones}) 2>&1"), 0, "keyed-copy.\n30\n"),
+            ("raftsman topics create strict -p 6 -c max.message.bytes=200 -c cleanup.policy=compact", 0, ""),
+            ("printf 'a\\n%0200d\\n' 0 > big; raftsman produce strict -k a big", 1, "big: line 2: the record takes"),
+            ("raftsman produce strict a.json", 1, "a.json: line 1: the record has no key"),
+            (by_chance, 0, "a in 4\n"),
+            ("raftsman consume keyed --json | raftsman produce ids --records", 0, "--keep-partitions"),
             ("raftsman groups reset g --topic orders --to 3", 1, "offset 3 is beyond every partition"),
             ("raftsman groups reset g --topic orders --to 1700000000 --json", 0, r#""new_offset":0"#),
             ("raftsman consume orders --from 3", 0, "WARN offset 3 is beyond every partition"),
@@ -106,6 +114,8 @@ fn the_acls_of_a_producer_or_consumer_suffice() {
         done
         raftsman kafka-acls $admin --add --allow-principal User:writer --producer --topic orders
         raftsman kafka-acls $admin --add --allow-principal User:reader --consumer --topic orders --group g"#;
+    let register = r#"echo '"int"' > n.avsc
+        raftsman schemas register n.avsc --subject orders-value --command-config secure/admin.properties"#;
     check(&cluster, &[(users, 0, "")]);
     wait_until("the last ACL", WAIT_TIMEOUT, || {
         run(&cluster, "raftsman consume orders --command-config reader").0 == Some(0)
@@ -113,10 +123,13 @@ fn the_acls_of_a_producer_or_consumer_suffice() {
     check(
         &cluster,
         &[
-            ("echo one | raftsman produce orders -k a --command-config writer", 0, "WARN the input is sent as it is"),
+            ("echo one | raftsman produce orders -k a --command-config writer", 0, "Produced 1 record"),
             ("echo two | raftsman produce orders -k a --command-config writer", 0, "you may not read orders"),
             ("raftsman consume orders --from -2 --values --command-config reader", 0, "one\ntwo\n"),
             ("raftsman consume orders -g g -n 2 --values --command-config reader", 0, "one\ntwo\n"),
+            (register, 0, ""),
+            ("echo 7 | raftsman produce orders -k a --command-config writer", 0, "with schema 1"),
+            ("raftsman consume orders --from -1 --json --command-config reader", 0, r#"7,"value_encoding":"schema""#),
         ],
     );
 }

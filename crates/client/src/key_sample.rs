@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_types::{StableSort, TopicPartition};
 
 use crate::{Client, ClientError, ConsumerRecord, KeyHash, OffsetAt, ReadRequest};
@@ -10,38 +11,67 @@ use crate::{Client, ClientError, ConsumerRecord, KeyHash, OffsetAt, ReadRequest}
 const MAX_PARTITIONS: usize = 6;
 const MAX_RECORDS_PER_PARTITION: i64 = 50;
 
-/// The hash that explains the most keys of a sample, and Java's in a tie.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyFit {
-    pub hash: KeyHash,
-    /// The distinct keys of the sample. A key counts once for each partition that has it.
-    pub keys: usize,
-    /// The keys that the hash puts into another partition.
-    pub misses: usize,
+/// A hash is evident only if so many keys fit it by chance less than once in this many samples.
+const MIN_ODDS: u64 = 1_000;
+/// One in this many keys may miss an evident hash, for example because it was placed by hand.
+const KEYS_PER_MISS: usize = 10;
+
+/// Keys and the partitions that have them.
+#[derive(Debug, Clone)]
+pub struct KeySample {
+    keys: BTreeSet<(i32, Bytes)>,
+    partition_count: i32,
+    evident_hash: Option<KeyHash>,
 }
 
-impl KeyFit {
-    /// `keys` are partitions and the keys that they have.
-    pub fn of<'a>(keys: impl Iterator<Item = (i32, &'a [u8])>, partition_count: i32) -> KeyFit {
-        let keys = BTreeSet::from_iter(keys);
-        let fit = |hash: KeyHash| {
-            let misses = keys.iter().filter(|(index, key)| hash.partition(key, partition_count) != *index).count();
-            KeyFit { hash, keys: keys.len(), misses }
-        };
-        let [java, others @ ..] = KeyHash::ALL.map(fit);
-        others.into_iter().fold(java, |best, other| if other.misses < best.misses { other } else { best })
+impl KeySample {
+    /// Ignores empty keys, which librdkafka spreads at random.
+    pub fn of(keys: impl Iterator<Item = (i32, Bytes)>, partition_count: i32) -> KeySample {
+        let keys = BTreeSet::from_iter(keys.filter(|(_, key)| !key.is_empty()));
+        let sample = KeySample { keys, partition_count, evident_hash: None };
+        let best = KeyHash::ALL.into_iter().min_by_key(|hash| sample.misses(*hash));
+        KeySample { evident_hash: best.filter(|hash| sample.is_evident(*hash)), ..sample }
+    }
+
+    fn is_evident(&self, hash: KeyHash) -> bool {
+        let (keys, misses) = (self.key_count(), self.misses(hash));
+        // Each miss cancels a hit.
+        let hits = u32::try_from(keys.saturating_sub(2 * misses)).unwrap_or(u32::MAX);
+        misses * KEYS_PER_MISS <= keys
+            && u64::from(self.partition_count.unsigned_abs()).saturating_pow(hits) >= MIN_ODDS
+    }
+
+    /// A key counts once for each partition that has it.
+    pub fn key_count(&self) -> usize {
+        self.keys.len()
+    }
+
+    /// How many keys the hash puts into another partition.
+    pub fn misses(&self, hash: KeyHash) -> usize {
+        self.keys.iter().filter(|(index, key)| hash.partition(key, self.partition_count) != *index).count()
+    }
+
+    /// The hash that fits nearly all keys, and too many for chance. Java's in a tie.
+    pub fn evident_hash(&self) -> Option<KeyHash> {
+        self.evident_hash
+    }
+
+    /// The evident hash, or else one that leads to a partition that has this key. It says nothing about other keys.
+    pub fn hash_for(&self, key: &Bytes) -> Option<KeyHash> {
+        let has_key = |hash: &KeyHash| self.keys.contains(&(hash.partition(key, self.partition_count), key.clone()));
+        self.evident_hash.or_else(|| KeyHash::ALL.into_iter().find(has_key))
     }
 }
 
 impl Client {
-    /// The hash that fits the topic's latest records. The partitions to which `key` may belong are sampled first.
+    /// The keys of the topic's latest records. The partitions to which `key` may belong are sampled first.
     ///
     /// # Errors
     /// As for [`recent_records`](Client::recent_records).
-    pub async fn fit_key_hash(&self, topic: &str, partition_count: i32, key: &[u8]) -> Result<KeyFit, ClientError> {
+    pub async fn sample_keys(&self, topic: &str, partition_count: i32, key: &[u8]) -> Result<KeySample, ClientError> {
         let records =
             self.recent_records(topic, &KeyHash::ALL.map(|hash| hash.partition(key, partition_count))).await?;
-        Ok(KeyFit::of(records.iter().filter_map(|it| Some((it.partition, it.key.as_deref()?))), partition_count))
+        Ok(KeySample::of(records.into_iter().filter_map(|it| Some((it.partition, it.key?))), partition_count))
     }
 
     /// The latest records of a few partitions, beginning with the `preferred` ones. Skips offline partitions.
@@ -71,16 +101,36 @@ impl Client {
 mod tests {
     use super::*;
 
+    fn written(hash: KeyHash, keys: usize, partitions: i32) -> impl Iterator<Item = (i32, Bytes)> {
+        (0..keys)
+            .map(|number| Bytes::from(format!("key-{number}")))
+            .map(move |it| (hash.partition(&it, partitions), it))
+    }
+
     #[test]
     fn each_hash_is_recognized_by_its_check_value() {
-        assert_eq!(KeyFit::of([].into_iter(), 997), KeyFit { hash: KeyHash::Murmur2, keys: 0, misses: 0 });
         for (hash, key, value) in [
             (KeyHash::Murmur2, "abc", 479_470_107),
             (KeyHash::Crc32, "123456789", 0xcbf4_3926_u32),
             (KeyHash::Fnv1a, "foobar", 0xbf9c_f968_u32.wrapping_neg()),
         ] {
-            let keys = [((value % 997) as i32, key.as_bytes()), (0, b"placed by hand")];
-            assert_eq!(KeyFit::of(keys.into_iter(), 997), KeyFit { hash, keys: 2, misses: 1 });
+            let sample = KeySample::of([((value % 997) as i32, key.into()), (0, "by hand".into())].into_iter(), 997);
+            assert_eq!((sample.hash_for(&key.into()), sample.misses(hash)), (Some(hash), 1));
+            assert_eq!(sample.hash_for(&"another".into()), None);
+        }
+    }
+
+    #[test]
+    fn a_hash_is_evident_only_beyond_chance() {
+        for hash in KeyHash::ALL {
+            let empty_keys = (0..3).map(|partition| (partition, Bytes::new()));
+            assert_eq!(KeySample::of(written(hash, 9, 3).chain(empty_keys), 3).evident_hash(), Some(hash));
+            let by_hand = (0..6).map(|partition| (partition, Bytes::from("by hand")));
+            assert_eq!(KeySample::of(written(hash, 60, 6).chain(by_hand), 6).evident_hash(), Some(hash));
+            assert_eq!(KeySample::of(written(hash, 3, 6), 6).evident_hash(), None);
+        }
+        for keys in 0..60 {
+            assert_eq!(KeySample::of(written(KeyHash::Murmur2, keys, 3), 4).evident_hash(), None, "{keys}");
         }
     }
 }

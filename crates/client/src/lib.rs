@@ -55,7 +55,7 @@ pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
     TransactionOutcome, Verdict,
 };
-pub use key_sample::KeyFit;
+pub use key_sample::KeySample;
 pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
 pub use partitioner::{KeyHash, Partitioner, partition_for_key};

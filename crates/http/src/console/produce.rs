@@ -144,7 +144,7 @@ async fn choose_partition(
     console: &Shared,
     user: &ConsoleUser,
     topic: &str,
-    key: &[u8],
+    key: &Bytes,
     partitioner: &str,
 ) -> Result<(i32, KeyHash), Failure> {
     let image = console.metadata.load();
@@ -155,7 +155,7 @@ async fn choose_partition(
         || Failure::bad_request(format!("partitioner must be auto, murmur2, crc32 or fnv1a, not {partitioner:?}"));
     let hash = match partitioner {
         "auto" if !may_read || candidates == [candidates[0]; 3] => KeyHash::Murmur2,
-        "auto" => user.client.fit_key_hash(topic, count, key).await?.hash,
+        "auto" => user.client.sample_keys(topic, count, key).await?.hash_for(key).unwrap_or(KeyHash::Murmur2),
         name => KeyHash::from_name(name).ok_or_else(unknown)?,
     };
     Ok((hash.partition(key, count), hash))

@@ -3,6 +3,7 @@
 pub mod consume;
 mod group_report;
 pub mod groups;
+mod json_numbers;
 mod position;
 pub mod produce;
 mod progress;

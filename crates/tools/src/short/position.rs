@@ -44,6 +44,18 @@ fn parse(text: &str, now_ms: i64) -> Option<ResetTo> {
     Some(ResetTo::Log(at))
 }
 
+/// Whether a range ends before it starts, whatever the log contains.
+pub fn is_reversed(from: ResetTo, until: ResetTo) -> bool {
+    match (from, until) {
+        (ResetTo::Log(OffsetAt::Time(from)), ResetTo::Log(OffsetAt::Time(until))) => from > until,
+        // Large numbers can be Unix times in different units.
+        (ResetTo::Offset(from), ResetTo::Offset(until)) => from > until && (from < 1 << 30 || from / 10 < until),
+        (ResetTo::Shift(from), ResetTo::Shift(until)) => from.signum() == until.signum() && from > until,
+        (ResetTo::Log(OffsetAt::Latest), ResetTo::Log(OffsetAt::Earliest)) => true,
+        _ => false,
+    }
+}
+
 /// The offsets of a position, and a message if it is an offset beyond every partition. Shifts count from `current`.
 pub async fn plan(
     client: &Client,
@@ -96,6 +108,15 @@ mod tests {
         for text in ["", "-", "m", "+10m", "--10m", "1 month", "1h30", "infs", "2025-02-30", "@5", "1.5"] {
             assert_eq!(parse(text, 0), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_reversed_range_is_recognized() {
+        let at = |text| parse(text, 1_800_000_000_000).unwrap();
+        for (early, late) in [("yesterday", "today"), ("3", "70"), ("-10", "-5"), ("start", "end")] {
+            assert!(is_reversed(at(late), at(early)) && !is_reversed(at(early), at(late)), "{early}");
+        }
+        assert!(!is_reversed(at("+5"), at("-5")) && !is_reversed(at("1700000000000"), at("1700000001")));
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! A record as one line of JSON, which `consume --json` writes and `produce --records` reads.
 //!
 //! Where the JSON of a key or value does not determine its bytes, `NAME_stored` has them in base64. `NAME_checksum`
-//! then covers the JSON, so that an edit of it is not overridden by the old bytes.
+//! then covers the JSON, so that an edit of it is not overridden by the old bytes. `NAME_long_numbers` lists the
+//! numbers that floating point would change, so that rounding does not pass for an edit.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -15,6 +16,7 @@ use raftsman_schemas::readable::{Primitive, connect};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use super::json_numbers::{find_rounded, long_numbers, quote_all};
 use super::record::{CONNECT, Data, DecodedRecord, PRIMITIVE, SCHEMA};
 
 /// The line, without its end.
@@ -48,7 +50,11 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
         },
     };
     let json = json.replace(['\n', '\r'], " ");
-    let members = format!(r#""{name}":{json},"{name}_encoding":"{encoding}""#);
+    let mut members = format!(r#""{name}":{json},"{name}_encoding":"{encoding}""#);
+    let long = long_numbers(&json);
+    if !long.is_empty() {
+        members = format!(r#"{members},"{name}_long_numbers":{}"#, Value::from_iter(long));
+    }
     match (encoding, stored) {
         ("text" | "base64", _) | (_, None) => members,
         ("json", Some(bytes)) if bytes == json.trim().as_bytes() => members,
@@ -59,9 +65,9 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
     }
 }
 
-/// Independent of white space, escapes and the order of members, which tools such as jq change.
+/// Independent of white space, escapes, the spelling of numbers and the order of members, which tools such as jq change.
 fn checksum(json: &str) -> u32 {
-    match serde_json::from_str::<Value>(json) {
+    match serde_json::from_str::<Value>(&quote_all(json)) {
         Ok(mut value) => {
             value.sort_all_objects();
             crc32(value.to_string().as_bytes())
@@ -162,6 +168,7 @@ impl<'a> Object<'a> {
         let stored = self.text(&format!("{name}_stored"))?.map(base64).transpose()?;
         let expected = self.number::<u32>(&format!("{name}_checksum"))?;
         let is_intact = expected.is_some_and(|expected| expected == checksum(json.unwrap_or("null")));
+        self.check_numbers(name, json.unwrap_or("null"))?;
         let no_original = || format!("the {name} was decoded, and its stored bytes are missing; use `consume --raw`");
         let (bytes, uses_schema) = match (json, encoding.as_deref(), stored) {
             (.., Some(stored)) if is_intact => (stored, UsesSchema::Never),
@@ -181,6 +188,17 @@ impl<'a> Object<'a> {
             (_, Some(other), _) => return Err(format!("{name}_encoding must be text, json or base64, not {other:?}")),
         };
         Ok((Some(bytes.into()), uses_schema))
+    }
+
+    fn check_numbers(&mut self, name: &str, json: &str) -> Result<(), String> {
+        let member = format!("{name}_long_numbers");
+        let originals: Vec<String> = serde_json::from_str(self.take(&member).unwrap_or("[]"))
+            .map_err(|_| format!("{member} must be a list of strings"))?;
+        let Some(number) = find_rounded(json, &originals) else { return Ok(()) };
+        Err(format!(
+            "the number {number:.60} in the {name} was rounded, as jq 1.6 and JavaScript do; use a tool that keeps all \
+             digits, or filter with `consume --where`. To accept the rounded number, remove {member} from the line"
+        ))
     }
 
     fn finish(self) -> Result<(), String> {
@@ -226,6 +244,26 @@ mod tests {
         assert!(matches!(edited, Ok((Some(json), UsesSchema::Always)) if json.ends_with(b":2}")));
         let number = line(Data::Decoded(PRIMITIVE, "7".to_owned())).replace(":7,", ":8,");
         assert_eq!(value_of(&number), Ok((Some("\0\0\0\x08".into()), UsesSchema::Never)));
+    }
+
+    #[test]
+    fn rounding_is_no_edit_and_an_edit_of_the_last_digit_is_one() {
+        let json = r#"{"id":9007199254740993,"rate":1.0,"sum":123456789012345678901.25,"text":"\"1e999"}"#;
+        let line =
+            |data: Data<'_>, stored: &str| format!("{{{}}}", write_part("value", &data, Some(stored.as_bytes())));
+        let decoded = line(Data::Decoded(SCHEMA, json.to_owned()), "stored");
+        assert!(decoded.contains(r#""value_long_numbers":["123456789012345678901.25","9007199254740993"]"#));
+        for same in [":1,", ":10E-1,", ":0.0100e+2,"] {
+            assert_eq!(value_of(&decoded.replace(":1.0,", same)), Ok((Some("stored".into()), UsesSchema::Never)));
+        }
+        let edited = value_of(&decoded.replace("901.25", "901.99"));
+        assert_eq!(edited, Ok((Some(json.replace("901.25", "901.99").into()), UsesSchema::Always)));
+        for line in [decoded.replace(":1.0,", ":2,"), decoded, line(Data::Stored(json.as_bytes()), json)] {
+            assert!(value_of(&line.replacen("901.25", "901.99", 1)).is_ok());
+            for (exact, rounded) in [("740993", "740992"), ("678901.25", "680000"), ("678901.25", "683968")] {
+                assert!(value_of(&line.replacen(exact, rounded, 1)).is_err_and(|why| why.contains("was rounded")));
+            }
+        }
     }
 
     #[test]

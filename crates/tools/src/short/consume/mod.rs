@@ -11,7 +11,7 @@ use raftsman_client::{Client, ConsumerRecord, OffsetAt, Offsets, ResetTo};
 use raftsman_schemas::readable::FieldFilter;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 
-use super::position::{now_ms, plan, position};
+use super::position::{is_reversed, now_ms, plan, position};
 use super::{ClientArguments, LogRanges, find_partitions};
 use crate::console_consumer::{ConsumerArguments, POLL, Source};
 use crate::dialog::Format;
@@ -78,6 +78,9 @@ fn filter(text: &str) -> Result<FieldFilter, String> {
 }
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
+    if arguments.until.is_some_and(|until| is_reversed(arguments.from, until)) {
+        complain!("WARN the range is reversed: --from is later than --until, so no record is in it");
+    }
     let target = arguments.client.resolve()?;
     let mut properties = target.properties(&arguments.client.command_property)?;
     properties.set("group.id", arguments.group.as_ref());

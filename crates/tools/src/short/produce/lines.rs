@@ -1,6 +1,8 @@
 //! Input without a flag for its format: lines, or JSON objects that span lines. Anything else that line breaks would
 //! cut into pieces is rejected.
 
+use std::borrow::Cow;
+use std::collections::VecDeque;
 use std::io::{self, BufRead, Read};
 
 use serde::Deserialize;
@@ -15,6 +17,8 @@ use crate::short::record_line::is_record_line;
 const MAX_OBJECT_BYTES: usize = 128 << 20;
 /// How many lines may show that the input is no list of lines.
 const HEAD_LINES: usize = 6;
+/// So much valid UTF-8 is no binary data.
+const CERTAIN_TEXT_BYTES: usize = 4 << 10;
 const REMEDY: &str = "add --whole-file to send it as one record, or --lines to send each line";
 const ARRAY_REMEDY: &str = "add --json-array to send each item, or --whole-file to send it as one record";
 
@@ -33,12 +37,12 @@ pub fn read(
     if head.is_empty() {
         return Ok(());
     }
+    let ends_with_line = head.ends_with(b"\n");
     let head = Lines::new(head).and_then(|lines| lines.collect::<io::Result<Vec<_>>>()).map_err(unreadable)?;
-    let separator = reader.key_separator.as_deref();
-    if !reader.lines && is_binary(&head.concat(), separator.unwrap_or_default().as_bytes()) {
+    let mut may_be_json = !reader.lines && reader.key_separator.is_none();
+    if may_be_json && is_binary(&head, ends_with_line) {
         return emit(1, &only_line(bytes, input.is_stream())?);
     }
-    let mut may_be_json = !reader.lines && separator.is_none();
     if may_be_json {
         check_head(input, &head)?;
     }
@@ -50,8 +54,12 @@ pub fn read(
         if trimmed.is_empty() && !is_null {
             continue;
         }
-        // Among objects of one line each, a broken one stays a line.
-        let opens = may_be_json && if is_first || is_indented { is_open_json(trimmed) } else { trimmed == b"{" };
+        let expects_json = is_first || is_indented;
+        let opens = may_be_json
+            && match trimmed.first() {
+                Some(b'[') => expects_json && is_open_json(trimmed),
+                _ => is_open_json(trimmed) && texts.peek()?.is_some_and(|next| continues(trimmed, next, expects_json)),
+            };
         if opens && let Some(json) = texts.complete_json(line.clone())? {
             (line, is_indented) = (json.into_bytes(), true);
         } else if is_indented && !is_null && serde_json::from_slice::<IgnoredAny>(&line).is_err() {
@@ -64,14 +72,30 @@ pub fn read(
     Ok(())
 }
 
-/// Text can have terminal codes, the separators of FIX and HL7, or an encoding such as Latin-1, but not both.
-fn is_binary(bytes: &[u8], separator: &[u8]) -> bool {
-    let is_utf8 = str::from_utf8(bytes).err().is_none_or(|error| error.error_len().is_none());
-    bytes.iter().filter(|byte| !separator.contains(byte)).any(|byte| match byte {
-        0 | 2..=6 | 0x10..=0x19 => true,
-        1 | 7 | 8 | 0x0b | 0x0e | 0x0f | 0x1c..=0x1f => !is_utf8,
+/// Whether the `next` line belongs to the object that `line` opens. Otherwise, `line` is a broken object of one line.
+fn continues(line: &[u8], next: &[u8], expects_json: bool) -> bool {
+    match (next.first(), line.last()) {
+        (Some(b' ' | b'\t' | b'"' | b',' | b'}' | b']'), _) => true,
+        (Some(b'{'), Some(b'{')) => false,
+        (_, Some(b'[' | b'{')) => expects_json,
+        (Some(b'{' | b'['), _) => expects_json && serde_json::from_slice::<IgnoredAny>(next).is_err(),
         _ => false,
-    })
+    }
+}
+
+/// Text can have control characters or an encoding such as Latin-1, but not both.
+fn is_binary(lines: &[Vec<u8>], ends_with_line: bool) -> bool {
+    let bytes = lines.concat();
+    let is_rare = |byte: &u8| matches!(*byte, 0 | 2..=6 | 0x10..=0x19);
+    if str::from_utf8(&bytes).is_err_and(|error| error.error_len().is_some()) {
+        return bytes.iter().any(|byte| is_rare(byte) || matches!(*byte, 1 | 7 | 8 | 0x0b | 0x0e | 0x0f | 0x1c..=0x1f));
+    }
+    let is_utf16 = bytes.iter().filter(|byte| **byte == 0).count() * 5 >= bytes.len() * 2 && bytes.contains(&0);
+    // Short binary records can be valid UTF-8. They start with a schema ID, or with the tag of Protobuf's field 1.
+    let starts_like_record = bytes.starts_with(b"\0\0\0")
+        || ((bytes.first() == Some(&8) || lines.first().is_some_and(Vec::is_empty)) && bytes.iter().any(is_rare));
+    let is_cut = !ends_with_line && lines.iter().any(|line| line.first().is_some_and(is_rare));
+    is_utf16 || (bytes.len() < CERTAIN_TEXT_BYTES && (starts_like_record || is_cut))
 }
 
 /// Binary data is a record only if no line break cuts it. In a pipe, `echo` may have added one at the end.
@@ -92,9 +116,8 @@ fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
     let lines = Vec::from_iter(lines.map(|line| String::from_utf8_lossy(line)));
     let Some(first) = lines.first().map(|line| line.trim()) else { return Ok(()) };
     let is_indented = |line: &str| line.starts_with([' ', '\t']);
-    let opens = |pair: &[std::borrow::Cow<'_, str>]| {
-        matches!(pair[0].trim_end(), "{" | "[") && pair[1].trim_start().starts_with(['"', '{'])
-    };
+    let opens =
+        |pair: &[Cow<'_, str>]| matches!(pair[0].trim_end(), "{" | "[") && pair[1].trim_start().starts_with(['"', '{']);
     let second = lines.get(1).map(|line| &**line);
     let why = if input.has_extension(&["csv", "tsv"]) {
         return Err("add --csv to send each row as a JSON object, or --lines to send each line as it is".to_owned());
@@ -102,7 +125,7 @@ fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
         return Err(format!("this is a JSON array; {ARRAY_REMEDY}"));
     } else if is_record_line(first) {
         return Err("this is the output of `consume --json`; add --records to copy the records, or --lines".to_owned());
-    } else if !first.starts_with(['{', '[']) && lines.windows(2).any(opens) {
+    } else if !first.starts_with(['{', '[']) && lines.windows(2).any(opens) && ends_with_json(input, head) {
         "the input has other text above indented JSON; remove that text, or"
     } else if first.starts_with(['{', '['])
         && first.ends_with(',')
@@ -110,14 +133,30 @@ fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
         && second.is_some_and(|second| is_indented(second) || input.has_extension(&["json"]))
     {
         "the input looks like indented JSON, but is not valid; correct it, or"
-    } else if first.starts_with('<')
-        && second.is_some_and(|second| first.ends_with("?>") || (is_indented(second) && second.trim().starts_with('<')))
-    {
+    } else if is_xml_document(first, &lines[1..], input.has_extension(&["xml"])) {
         "the input is XML that spans lines;"
     } else {
         return Ok(());
     };
     Err(format!("{why} {REMEDY}"))
+}
+
+/// A log that quotes indented JSON goes on with other lines.
+fn ends_with_json(input: &Input, head: &[Vec<u8>]) -> bool {
+    let last = head.iter().rfind(|line| !line.trim_ascii().is_empty());
+    input.has_extension(&["json"]) || last.is_some_and(|line| matches!(line[0], b'}' | b']' | b' ' | b'\t'))
+}
+
+/// Unlike lines that each have a document, or that start with a syslog priority such as `<13>`.
+fn is_xml_document(first: &str, rest: &[Cow<'_, str>], is_named_xml: bool) -> bool {
+    let has_end_tag = first.contains("</") || first.ends_with("/>");
+    let is_markup = first.ends_with('>') || !first.contains('>');
+    let is_inner = |line: &Cow<'_, str>| {
+        line.starts_with("</") || (line.starts_with([' ', '\t']) && (!has_end_tag || line.trim().starts_with('<')))
+    };
+    first.starts_with('<')
+        && !rest.is_empty()
+        && (first.ends_with("?>") || (is_named_xml && !has_end_tag) || (is_markup && rest.iter().any(is_inner)))
 }
 
 /// Whether the line is the valid start of an object or array.
@@ -139,6 +178,8 @@ pub fn compact(json: &str) -> String {
 /// Numbered lines.
 pub struct Texts {
     lines: Lines<Box<dyn BufRead>>,
+    /// The lines that [`peek`](Texts::peek) has read.
+    ahead: VecDeque<Vec<u8>>,
     /// Of the line that was read last.
     pub number: usize,
 }
@@ -149,12 +190,21 @@ impl Texts {
     }
 
     fn new(bytes: Box<dyn BufRead>) -> Result<Texts, String> {
-        Ok(Texts { lines: Lines::new(bytes).map_err(unreadable)?, number: 0 })
+        Ok(Texts { lines: Lines::new(bytes).map_err(unreadable)?, ahead: VecDeque::new(), number: 0 })
     }
 
     fn next_line(&mut self) -> Result<Option<Vec<u8>>, String> {
         self.number += 1;
-        self.lines.next().transpose().map_err(unreadable)
+        self.ahead.pop_front().map(Ok).or_else(|| self.lines.next()).transpose().map_err(unreadable)
+    }
+
+    /// The next line that is not blank.
+    fn peek(&mut self) -> Result<Option<&[u8]>, String> {
+        while self.ahead.back().is_none_or(|line| line.trim_ascii().is_empty()) {
+            let Some(line) = self.lines.next().transpose().map_err(unreadable)? else { return Ok(None) };
+            self.ahead.push_back(line);
+        }
+        Ok(self.ahead.back().map(Vec::as_slice))
     }
 
     pub fn next_text(&mut self) -> Result<Option<String>, String> {

@@ -1,9 +1,11 @@
 //! `raftsman produce`: records from files or standard input, with the topic's schemas.
 //!
 //! `input` opens the files. `reader` turns them into drafts, with `lines` and `table` for those formats. `schemas`
-//! encodes a draft, and `placement` chooses its partition. Input that can be read twice is checked first.
+//! encodes a draft, and `placement` chooses its partition. Input that can be read twice is checked first,
+//! also against the `limits`.
 
 mod input;
+mod limits;
 mod lines;
 mod placement;
 mod reader;
@@ -19,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use raftsman_client::{Client, ConsumerRecord, Partitioner, Producer, ProducerRecord};
+use raftsman_client::{Client, ConsumerRecord, Partitioner, Producer, ProducerOptions, ProducerRecord};
 use raftsman_types::ErrorCode;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
@@ -34,6 +36,7 @@ use crate::kafka::{block_on, report_unreachable};
 use crate::output::{complain, count, say};
 use crate::signals::EndSignals;
 use input::Input;
+use limits::Limits;
 use placement::{Placement, PlacementArguments};
 use reader::{Draft, Reader};
 use schemas::Schemas;
@@ -45,7 +48,7 @@ const LOOKAHEAD_RECORDS: usize = 1_000;
 #[derive(Debug, Args)]
 #[command(
     after_help = r#"By default, each line that is not blank becomes a record, and so does each indented JSON object.
-Files are checked before anything is written.
+Files are checked before anything is written, also against the topic's settings if you may read them.
 
 If the registry has the subject TOPIC-value or TOPIC-key, the input is JSON, and is encoded
 with the subject's latest Avro, Protobuf or JSON schema. `raftsman schemas` registers one.
@@ -118,6 +121,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         if !arguments.reader.records {
             schemas.look_up().await?;
         }
+        let limits = limits(arguments, &inputs, &client, &options).await?;
         let reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
         let is_typed = inputs.iter().any(Input::is_standard_input) && stdin().is_terminal();
         if is_typed {
@@ -131,6 +135,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             topic: topic.into(),
             reader,
             schemas,
+            limits,
             placement: Placement::new(&arguments.placement, topic, partitions, &client, has_class),
             progress: Progress::new(!is_typed),
             aborted: 0,
@@ -145,10 +150,29 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     })
 }
 
+/// Lines from a pipe are not checked in advance, and so need no request.
+async fn limits(
+    arguments: &Arguments,
+    inputs: &[Input],
+    client: &Client,
+    options: &ProducerOptions,
+) -> Result<Limits, Failure> {
+    let Arguments { topic, reader, .. } = arguments;
+    let mut limits = Limits::new(options);
+    if reader.records || !reader.streams() || !inputs.iter().all(Input::is_stream) {
+        limits.read_topic(client, topic).await?;
+    }
+    if reader.records && limits.has_log_append_time {
+        complain!("WARN {topic} replaces the records' timestamps, because its message.timestamp.type is LogAppendTime");
+    }
+    Ok(limits)
+}
+
 struct Run<'a> {
     topic: Arc<str>,
     reader: Reader,
     schemas: Schemas<'a>,
+    limits: Limits,
     placement: Placement<'a>,
     progress: Progress,
     /// The lines that were skipped because they are marked as aborted.
@@ -217,7 +241,10 @@ impl Run<'_> {
             }
             let place = draft.place.clone();
             let record = self.schemas.encode(draft).await?;
-            self.placement.check(&record).map_err(|why| place.failure(why))?;
+            self.placement
+                .check(&record)
+                .and_then(|()| self.limits.check(&record))
+                .map_err(|why| place.failure(why))?;
             total += 1;
             self.progress.show(|| format!("Checked {total} records"));
         }

@@ -1,7 +1,8 @@
 //! Chooses partitions, so that a record joins the others of its key.
 
+use bytes::Bytes;
 use clap::Args;
-use raftsman_client::{Client, KeyFit, KeyHash, ProducerRecord};
+use raftsman_client::{Client, KeyHash, KeySample, ProducerRecord};
 use raftsman_schemas::readable::Primitive;
 use raftsman_types::ErrorCode;
 
@@ -10,9 +11,6 @@ use super::reader::Draft;
 use crate::failure::Failure;
 use crate::output::complain;
 
-/// So many copied keys do not all fit a hash by chance.
-const MIN_COPIED_KEYS: usize = 12;
-
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Partitions")]
 pub struct PlacementArguments {
@@ -20,7 +18,7 @@ pub struct PlacementArguments {
     #[arg(short, long, group = "placement")]
     pub partition: Option<i32>,
     /// How keys are hashed: murmur2 as by Java, crc32 as by librdkafka, or fnv1a as by Sarama. By default, the hash
-    /// that fits the topic's latest records, or else murmur2.
+    /// that clearly fits the topic's latest records, or else murmur2.
     #[arg(long, value_name = "HASH", value_parser = ["auto", "murmur2", "crc32", "fnv1a"], group = "placement")]
     pub partitioner: Option<String>,
     /// With --records, put each record into the partition that its line names.
@@ -36,11 +34,14 @@ pub struct Placement<'a> {
     client: &'a Client,
     /// Whether the producer's properties name a partitioner, which then decides.
     has_class: bool,
-    /// Set by the flag or by the first key.
+    /// The hash that the flag names.
     hash: Option<KeyHash>,
-    /// The hash for a topic that has no keys yet.
+    /// The topic's keys, read for the first key that is sent.
+    sample: Option<KeySample>,
+    /// The hash for keys about which the sample says nothing.
     fallback: KeyHash,
     has_seen_tombstone: bool,
+    has_moved_copy: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -59,8 +60,10 @@ impl<'a> Placement<'a> {
             client,
             has_class,
             hash,
+            sample: None,
             fallback: KeyHash::Murmur2,
             has_seen_tombstone: false,
+            has_moved_copy: false,
         }
     }
 
@@ -71,11 +74,8 @@ impl<'a> Placement<'a> {
 
     /// A copy into an empty topic with as many partitions keeps the hash of the original.
     pub fn learn_from_copies(&mut self, drafts: &[Draft]) {
-        let keys = drafts.iter().filter_map(|Draft { record, .. }| Some((record.partition?, record.key.as_deref()?)));
-        let fit = KeyFit::of(keys, self.count());
-        if fit.keys >= MIN_COPIED_KEYS && fit.misses == 0 {
-            self.fallback = fit.hash;
-        }
+        let keys = drafts.iter().filter_map(|Draft { record, .. }| Some((record.partition?, record.key.clone()?)));
+        self.fallback = KeySample::of(keys, self.count()).evident_hash().unwrap_or(KeyHash::Murmur2);
     }
 
     pub fn check(&self, record: &ProducerRecord) -> Result<(), String> {
@@ -96,19 +96,25 @@ impl<'a> Placement<'a> {
             self.warn_of_binary_keys(key).await?;
         }
         let count = self.count();
-        Ok(match &record.key {
-            _ if self.arguments.keep_partitions => record.partition,
-            _ if self.arguments.partition.is_some() || self.has_class || count < 2 => self.arguments.partition,
-            // Records of one partition stay in order.
-            None => record.partition.map(|partition| partition % count),
-            Some(key) => {
-                let hash = match self.hash {
-                    Some(hash) => hash,
-                    None => self.fitting_hash(key, count).await?,
-                };
-                Some(self.hash.insert(hash).partition(key, count))
-            }
-        })
+        // Records of one partition stay in order.
+        let like_original = record.partition.map(|partition| partition % count.max(1));
+        let partition = match &record.key {
+            _ if self.arguments.keep_partitions => return Ok(record.partition),
+            _ if self.arguments.partition.is_some() || self.has_class => return Ok(self.arguments.partition),
+            Some(key) if count > 1 => match self.hash_for(key, count).await? {
+                // librdkafka does not hash an empty key.
+                KeyHash::Crc32 if key.is_empty() && like_original.is_some() => like_original,
+                hash => Some(hash.partition(key, count)),
+            },
+            _ => like_original,
+        };
+        if let (Some(from), Some(to)) = (record.partition, partition)
+            && from != to
+            && !std::mem::replace(&mut self.has_moved_copy, true)
+        {
+            complain!("Records change partitions, the first from {from} to {to}; --keep-partitions prevents that.");
+        }
+        Ok(partition)
     }
 
     /// `consume` shows a binary number like the text that a user then types as the key.
@@ -129,25 +135,35 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    async fn fitting_hash(&self, key: &[u8], count: i32) -> Result<KeyHash, Failure> {
+    async fn hash_for(&mut self, key: &Bytes, count: i32) -> Result<KeyHash, Failure> {
+        if self.hash.is_none() && self.sample.is_none() {
+            self.sample = Some(self.read_sample(key, count).await?);
+        }
+        Ok(self.hash.or_else(|| self.sample.as_ref()?.hash_for(key)).unwrap_or(self.fallback))
+    }
+
+    /// Also says which hash follows from it, unless that is Java's without a doubt.
+    async fn read_sample(&self, key: &Bytes, count: i32) -> Result<KeySample, Failure> {
         let (topic, fallback) = (self.topic, self.fallback);
-        let KeyFit { hash, keys, misses } = match self.client.fit_key_hash(topic, count, key).await {
+        let sample = match self.client.sample_keys(topic, count, key).await {
             Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
                 let why = format!("you may not read {topic} to see how its producers hash keys");
                 complain!("WARN keys are hashed with {}, because {why}; --partitioner sets the hash", fallback.name());
-                return Ok(fallback);
+                return Ok(KeySample::of(std::iter::empty(), count));
             }
-            fit => fit?,
+            sample => sample?,
         };
+        let hash = sample.evident_hash().unwrap_or(fallback);
+        let (keys, misses) = (sample.key_count(), sample.misses(hash));
         if misses > 0 {
             complain!(
                 "WARN {misses} of {keys} recent keys of {topic} are not in the partition that the hash {} gives them, \
                  so a record may miss the others of its key; see --partition and --partitioner",
                 hash.name()
             );
-        } else if hash != KeyHash::Murmur2 {
+        } else if hash != KeyHash::Murmur2 && keys > 0 {
             complain!("Keys are hashed with {}, like the latest records of {topic}.", hash.name());
         }
-        Ok(if keys == 0 { fallback } else { hash })
+        Ok(sample)
     }
 }

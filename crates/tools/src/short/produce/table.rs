@@ -17,6 +17,8 @@ const DELIMITERS: [u8; 4] = *b",;\t|";
 const SAMPLE_ROWS: usize = 20;
 /// A last row that no file has. If it ends up in a cell, a quote was not closed, which the parser does not report.
 const END: &str = "\0";
+/// The fewest digits of an international phone number.
+const PHONE_DIGITS: usize = 7;
 const TITLE_HINT: &str = "the first row must name all columns, so remove any title above it";
 
 #[derive(Debug, Clone, Default, Args)]
@@ -60,7 +62,8 @@ pub fn read(
     if let Some((line, _)) = last.filter(|(_, row)| is_sum(row)) {
         return Err(format!("line {line}: the last row looks like a sum of the others; remove it"));
     }
-    columns.iter().try_for_each(|column| column.check(delimiter))?;
+    columns.iter_mut().for_each(Column::recognize_phone_numbers);
+    columns.iter().try_for_each(|column| column.check(delimiter, reader.table.decimal_mark.as_deref()))?;
     // Blanks around the names show that the file is padded for reading.
     let is_padded = header.iter().skip(1).any(|name| name.starts_with(' '));
     let mut rows = Rows::of(input, delimiter)?;
@@ -172,7 +175,7 @@ struct Column {
     /// Whether all cells so far are empty or numbers in some notation.
     are_numbers: bool,
     are_booleans: bool,
-    /// The line and text of the first number that needs a decimal mark to be read.
+    /// The line and text of the first number that needs a decimal mark, or the other one, to be read.
     localized: Option<(usize, String)>,
     /// The same for a number such as 1.234, as long as no other cell shows that the point is a decimal mark.
     like_thousands: Option<(usize, String)>,
@@ -183,6 +186,10 @@ struct Column {
     other: Option<(usize, String)>,
     /// Whether a cell such as 0150 shows that the digits are no numbers.
     has_codes: bool,
+    /// The most digits of an integer with a plus.
+    digits_after_plus: usize,
+    has_other_numbers: bool,
+    has_negative_numbers: bool,
 }
 
 static LOCALIZED: LazyLock<[Regex; 2]> = LazyLock::new(|| {
@@ -192,8 +199,16 @@ static LOCALIZED: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     })
 });
 
-/// The cell as a JSON number. A leading zero or plus makes it a code, such as a postal code or a phone number.
+/// Spells +5 as 5, and .5 as 0.5.
+fn usual_spelling(cell: &str) -> String {
+    let (sign, rest) = cell.split_at(cell.strip_prefix(['+', '-', '−']).map_or(0, |rest| cell.len() - rest.len()));
+    let sign = if sign == "+" && !rest.starts_with(['-', '−']) { "" } else { sign };
+    [sign, if rest.starts_with(['.', ',']) { "0" } else { "" }, rest].concat()
+}
+
+/// The cell as a JSON number. A leading zero makes it a code, such as a postal code.
 fn number(cell: &str, mark: Option<&str>) -> Option<String> {
+    let cell = &*usual_spelling(cell);
     if let Some(mark) = mark
         && LOCALIZED[usize::from(mark == ",")].is_match(cell)
     {
@@ -219,24 +234,41 @@ impl Column {
         }
         let example = || (line, cell.to_owned());
         self.surplus_of_numbers += 1;
-        if number(cell, mark).is_none() {
+        let Some(json) = number(cell, mark) else {
+            let usual = usual_spelling(cell);
             // Groups of digits between plain blanks may be a phone number.
-            let has_mark = cell.contains(|it: char| !it.is_ascii_digit() && it != ' ' && it != '.');
-            if has_mark && LOCALIZED.iter().any(|pattern| pattern.is_match(cell)) {
+            let has_mark = usual.contains(|it: char| !it.is_ascii_digit() && it != ' ' && it != '.');
+            if number(cell, None).is_some() || (has_mark && LOCALIZED.iter().any(|pattern| pattern.is_match(&usual))) {
                 self.localized.get_or_insert_with(example);
                 return;
             }
             self.are_numbers = false;
             self.surplus_of_numbers -= 2;
-            self.has_codes |= cell.trim_start_matches('+').bytes().all(|byte| byte.is_ascii_digit());
+            self.has_codes |= usual.bytes().all(|byte| byte.is_ascii_digit());
             self.other.get_or_insert_with(example);
-        } else if mark.is_none() && cell.contains('.') {
-            self.has_decimal_point |= !LOCALIZED[1].is_match(cell);
+            return;
+        };
+        if cell.starts_with('+') && !json.contains('.') {
+            self.digits_after_plus = self.digits_after_plus.max(json.len());
+        } else {
+            self.has_other_numbers = true;
+            self.has_negative_numbers |= json.starts_with('-');
+        }
+        if mark.is_none() && cell.contains('.') {
+            self.has_decimal_point |= !LOCALIZED[1].is_match(&usual_spelling(cell));
             self.like_thousands.get_or_insert_with(example);
         }
     }
 
-    fn check(&self, delimiter: u8) -> Result<(), String> {
+    /// A plus belongs to a phone number or a calling code, unless other cells show that it is a sign.
+    fn recognize_phone_numbers(&mut self) {
+        let is_sign = self.has_negative_numbers || (self.has_other_numbers && self.digits_after_plus < PHONE_DIGITS);
+        if self.digits_after_plus > 0 && !is_sign {
+            (self.are_numbers, self.has_codes) = (false, true);
+        }
+    }
+
+    fn check(&self, delimiter: u8, mark: Option<&str>) -> Result<(), String> {
         if let Some((line, cell)) = self.other.as_ref().filter(|_| self.surplus_of_numbers > 0 && !self.has_codes) {
             return Err(format!(
                 "line {line}: the column {name:?} has numbers, but also {cell:?}; correct or remove the row, read the \
@@ -246,9 +278,14 @@ impl Column {
         }
         // Spreadsheets use the semicolon where the comma is the decimal mark.
         let unclear = self.like_thousands.as_ref().filter(|_| delimiter == b';' && !self.has_decimal_point);
-        match self.localized.as_ref().or(unclear).filter(|_| self.are_numbers) {
-            None => Ok(()),
-            Some((line, cell)) => Err(format!(
+        match (self.localized.as_ref().or(unclear).filter(|_| self.are_numbers), mark) {
+            (None, _) => Ok(()),
+            (Some((line, cell)), Some(mark)) => Err(format!(
+                "line {line}: the number {cell} contradicts --decimal-mark {mark} so correct one of them, or keep it \
+                 as text with --text-column {:?}",
+                self.name
+            )),
+            (Some((line, cell)), None) => Err(format!(
                 "line {line}: the number {cell} depends on the locale; name the file's decimal mark with \
                  --decimal-mark , or --decimal-mark . or keep it as text with --text-column {:?}",
                 self.name

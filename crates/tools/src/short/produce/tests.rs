@@ -49,6 +49,17 @@ fn files_give_the_same_records_however_they_were_saved() {
         ("", "{'broken':", "{'broken':"),
         ("", "{\n  'a b': 1.10,\n\n  'c': ['\\' }', '\\\\' ]\n}", "{'a b':1.10,'c':['\\' }','\\\\']}"),
         ("", "{}\n{\n\t'a': 1\n}\n{'b': 2,\n 'c': 3}", "{} | {'a':1} | {'b':2,'c':3}"),
+        ("", "{'id':1}\n{'id':2,\n\n 'a':3}", "{'id':1} | {'id':2,'a':3}"),
+        ("", "{'a':[\n{'b':1}\n]}", "{'a':[{'b':1}]}"),
+        ("", "{'broken':\n{'a':1}\n{\n{'a':2}", "{'broken': | {'a':1} | { | {'a':2}"),
+        ("", "got\n{\n 'a': 1\n}\ndone", "got | { |  'a': 1 | } | done"),
+        ("", "a\x02b\nc\x02d", "a\x02b | c\x02d"),
+        ("", "started\nread \0 from a\nstopped", "started | read \0 from a | stopped"),
+        ("", "<a>1</a>\n<a/>", "<a>1</a> | <a/>"),
+        ("", "<13>failed\n at main", "<13>failed |  at main"),
+        ("--csv", "a,b,c\n.5,+5,+47\n-.7,-5,+1", "{'a':0.5,'b':5,'c':'+47'} | {'a':-0.7,'b':-5,'c':'+1'}"),
+        ("--csv", "a,b\n+5,+4722334455\n7,22334455", "{'a':5,'b':'+4722334455'} | {'a':7,'b':'22334455'}"),
+        ("--csv --decimal-mark ,", "a;b\n,5;+1,5", "{'a':0.5,'b':1.5}"),
         ("--lines", "{\n 'a': 1\n}", "{ |  'a': 1 | }"),
         ("--key-separator : --null-marker X", "a:{\nb:X", "a={ | b=tombstone"),
         ("--key-field c.id", "{\n'c': {'id': 'ä'}\n}", "ä={'c':{'id':'ä'}}"),
@@ -82,6 +93,11 @@ fn ambiguous_files_get_a_message() {
         ("", "{a: 1,\n b: 2}", "looks like indented JSON"),
         ("", "<?xml version='1.0'?>\n<a/>", "XML"),
         ("", "{'topic':'t','offset':0,'key_encoding':'null','value_encoding':'null'}", "--records"),
+        ("", "<!-- order -->\n<a>\n  <b/>\n</a>", "XML"),
+        ("", "<a\n  id='1'>\n  <b/>\n</a>", "XML"),
+        ("", "<a>\n  text\n</a>", "XML"),
+        ("--csv --decimal-mark ,", "a;b\nx;1.5", "line 2: the number 1.5 contradicts --decimal-mark ,"),
+        ("--csv --decimal-mark .", "a;b\nx;1,5", "contradicts"),
         ("--key-separator :", "a:1\n\nb", "line number 3"),
         ("--key-field id", "{'Id': 1}", "line 1: the value has no field id for --key-field; it has Id"),
         ("--json-array", "{'a': []}", "no JSON array"),
@@ -112,9 +128,11 @@ fn bytes_that_are_not_utf8_are_kept_or_rejected() {
         Ok::<_, String>(Vec::from_iter(records.into_iter().filter_map(|record| record.value)))
     };
     assert_eq!(values("", b"K\xf6ln\nb").unwrap(), [&b"K\xf6ln"[..], b"b"]);
+    assert_eq!(values("", b"\x02a\x03\n\x02b\x03\n").unwrap().len(), 2);
+    assert_eq!(values("--key-separator :", b"a:\0\xff\nb:\0\xfe").unwrap(), [b"\0\xff", b"\0\xfe"].map(|it| &it[..]));
     assert_eq!(values("", b"8=FIX\x01\n\x1b[m").unwrap().len(), 2);
     assert_eq!(values("", b"\x08\x96\0").unwrap(), [&b"\x08\x96\0"[..]]);
-    for binary in [&b"\x08\x96\x01\n"[..], b"\n\x03ann", b"\0\r\0", b"{\0\n\0}\0"] {
+    for binary in [&b"\x08\x96\x01\n"[..], b"\n\x03ann", b"\x08\n\x1a\x02ab", b"\0\r\0", b"{\0\n\0}\0"] {
         assert!(values("", binary).unwrap_err().contains("--whole-file"), "{binary:?}");
         assert_eq!(values("--whole-file", binary).unwrap(), [binary]);
     }
