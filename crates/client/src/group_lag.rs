@@ -36,6 +36,8 @@ pub struct GroupLags {
     /// Needed only for the partitions without a committed offset.
     pub starts: Offsets,
     pub ends: Offsets,
+    /// The last stable offsets of the partitions with an open transaction. `unread` has the lag at these offsets too.
+    pub open_transactions: Offsets,
     /// The `delivery.delay.ms` of the topics that have one.
     pub delays_ms: BTreeMap<Arc<str>, i64>,
 }
@@ -95,8 +97,30 @@ impl GroupLags {
         Some(format!("offset {offset} is out of range: {why}"))
     }
 
+    /// The offset of the open transaction that keeps a `read_committed` consumer from receiving any record.
+    fn blocking_transaction(&self, group: &Group, at: &TopicPartition) -> Option<i64> {
+        let stable = *self.open_transactions.get(at)?;
+        let from_stable = self.unread.get(&(at.clone(), stable))?.records?;
+        (group.committed.get(at)?.offset <= stable && self.unread(group, at)?.records? <= from_stable).then_some(stable)
+    }
+
+    /// Whether the scan reached its limit before it found a record, so that the true lag may be 0.
+    pub fn is_upper_bound(&self, group: &Group, at: &TopicPartition) -> bool {
+        let (Some(unread), Some(committed), Some(end)) =
+            (self.unread(group, at), group.committed.get(at), self.ends.get(at))
+        else {
+            return false;
+        };
+        // The age is also unknown for records that were not scanned or have no timestamp, but then nothing was skipped.
+        let has_skipped = unread.records.is_some_and(|it| it < end - committed.offset.max(0) - unread.deleted);
+        has_skipped && unread.age.is_none() && self.blocking_transaction(group, at).is_none()
+    }
+
     /// Whether the group has unread records that it could receive now.
     pub fn has_due_records(&self, group: &Group, at: &TopicPartition) -> bool {
+        if self.is_upper_bound(group, at) {
+            return false;
+        }
         let Some(count) = self.lag(group, at).max.filter(|count| *count > 0) else { return false };
         if let Some(waiting) = group.waiting.get(at).copied().flatten() {
             return waiting.next_due_ms.is_none() || waiting.backoff + waiting.delayed + waiting.blocked < count;
@@ -110,7 +134,17 @@ impl GroupLags {
 #[derive(Debug, Default)]
 pub struct Stalls {
     observed_ms: i64,
-    backlogs: BTreeMap<String, BTreeMap<TopicPartition, Backlog>>,
+    groups: BTreeMap<String, WatchedGroup>,
+}
+
+/// A group with due records.
+#[derive(Debug, Default)]
+struct WatchedGroup {
+    backlogs: BTreeMap<TopicPartition, Backlog>,
+    /// The committed offsets, if the group has no members.
+    standalone_offsets: Option<Vec<i64>>,
+    /// When these offsets last changed. Consumers that assign their own partitions commit without being members.
+    standalone_commit_ms: Option<i64>,
 }
 
 /// A partition with due records.
@@ -118,7 +152,8 @@ pub struct Stalls {
 struct Backlog {
     committed: Option<i64>,
     unfinished: Option<i64>,
-    /// The end of the log when the backlog was first seen.
+    blocking_transaction: Option<i64>,
+    /// The last stable offset when the backlog was first seen.
     end: Option<i64>,
     /// `None` while the records may be older than the consumer's start, which `auto.offset.reset=latest` skips.
     since_ms: Option<i64>,
@@ -130,46 +165,76 @@ pub struct Stall {
     pub at: TopicPartition,
     pub committed: Option<i64>,
     pub since_ms: i64,
+    pub cause: StallCause,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StallCause {
+    /// A consumer is running, but does not commit.
+    NoProgress,
+    /// The group has no members and commits nothing, like a batch job between its runs.
+    NoMembers,
+    /// A transaction that starts at this offset is still open.
+    OpenTransaction(i64),
 }
 
 impl Stalls {
     /// Forgets the groups and partitions that this observation lacks.
     pub fn observe(&mut self, now_ms: i64, groups: &[Group], lags: &GroupLags) {
-        let mut before = std::mem::take(&mut self.backlogs);
+        let mut before = std::mem::take(&mut self.groups);
         self.observed_ms = now_ms;
         for group in groups {
             let earlier = before.remove(&group.described.group_id).unwrap_or_default();
             let mut backlogs = BTreeMap::new();
             for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
                 let committed = group.committed.get(at).map(|it| it.offset);
-                let (unfinished, end) = (group.unfinished.get(at).copied(), lags.ends.get(at).copied());
-                let new = Backlog { committed, unfinished, end, since_ms: None };
+                let unfinished = group.unfinished.get(at).copied();
+                let end = lags.open_transactions.get(at).or(lags.ends.get(at)).copied();
+                let blocking_transaction = lags.blocking_transaction(group, at);
+                let new = Backlog { committed, unfinished, blocking_transaction, end, since_ms: None };
                 // A share group can finish records without moving its start offset.
-                let unchanged = earlier.get(at).filter(|it| it.committed == committed && it.unfinished <= unfinished);
+                let unchanged = earlier.backlogs.get(at).filter(|it| {
+                    (it.committed, it.blocking_transaction) == (committed, blocking_transaction)
+                        && it.unfinished <= unfinished
+                });
                 let mut backlog = Backlog { unfinished, ..*unchanged.unwrap_or(&new) };
-                if committed.is_some() || group.committed.is_empty() || end > backlog.end {
+                if committed.is_some() || end > backlog.end {
                     backlog.since_ms.get_or_insert(now_ms);
                 }
                 backlogs.insert(at.clone(), backlog);
             }
             if !backlogs.is_empty() {
-                self.backlogs.insert(group.described.group_id.clone(), backlogs);
+                let offsets = || Vec::from_iter(group.committed.values().map(|it| it.offset));
+                let standalone_offsets = group.described.members.is_empty().then(offsets);
+                let standalone_commit_ms = match (&earlier.standalone_offsets, &standalone_offsets) {
+                    (Some(old), Some(new)) if old != new => Some(now_ms),
+                    _ => earlier.standalone_commit_ms,
+                };
+                let watched = WatchedGroup { backlogs, standalone_offsets, standalone_commit_ms };
+                self.groups.insert(group.described.group_id.clone(), watched);
             }
         }
     }
 
     /// The groups that may have stalled partitions.
     pub fn groups_with_backlog(&self) -> BTreeSet<&str> {
-        self.backlogs.keys().map(String::as_str).collect()
+        self.groups.keys().map(String::as_str).collect()
     }
 
     /// The group's stalled partitions at the last observation.
     pub fn of(&self, group: &str) -> Vec<Stall> {
+        let Some(group) = self.groups.get(group) else { return Vec::new() };
+        let is_old = |time_ms: i64| self.observed_ms - time_ms >= MAX_COMMIT_INTERVAL_MS;
+        let is_inactive = group.standalone_offsets.is_some() && group.standalone_commit_ms.is_none_or(is_old);
         let stall = |(at, backlog): (&TopicPartition, &Backlog)| {
-            let since_ms = backlog.since_ms.filter(|since_ms| self.observed_ms - since_ms >= MAX_COMMIT_INTERVAL_MS)?;
-            Some(Stall { at: at.clone(), committed: backlog.committed, since_ms })
+            let since_ms = backlog.since_ms.filter(|since_ms| is_old(*since_ms))?;
+            let cause = match is_inactive {
+                true => StallCause::NoMembers,
+                false => backlog.blocking_transaction.map_or(StallCause::NoProgress, StallCause::OpenTransaction),
+            };
+            Some(Stall { at: at.clone(), committed: backlog.committed, since_ms, cause })
         };
-        self.backlogs.get(group).into_iter().flatten().filter_map(stall).collect()
+        group.backlogs.iter().filter_map(stall).collect()
     }
 }
 
@@ -232,14 +297,62 @@ mod tests {
         assert_eq!(lags.total(&share).exact(), Some(2));
     }
 
-    /// Observes the group every 15 s for a minute, and returns the stalled partitions with their times.
-    fn stalled(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<(i32, i64)> {
+    /// Observes the group every 15 s for a minute.
+    fn watch(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<Stall> {
         let mut stalls = Stalls::default();
         for step in 0..5 {
             let (group, lags) = observation(step);
             stalls.observe(step * 15_000, &[group], &lags);
         }
-        stalls.of("g").iter().map(|stall| (stall.at.partition, stall.since_ms)).collect()
+        stalls.of("g")
+    }
+
+    fn stalled(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<(i32, i64)> {
+        watch(observation).iter().map(|stall| (stall.at.partition, stall.since_ms)).collect()
+    }
+
+    fn causes(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<StallCause> {
+        watch(observation).iter().map(|stall| stall.cause).collect()
+    }
+
+    #[test]
+    fn a_group_without_members_is_stalled_only_while_it_commits_elsewhere() {
+        let without_members = |other: i64| {
+            let (mut group, lags) = observation([(Some(0), 10), (Some(other), other)]);
+            group.described.members.clear();
+            (group, lags)
+        };
+        assert_eq!(causes(&|_| without_members(0)), [StallCause::NoMembers]);
+        assert_eq!(causes(&|n| without_members(n.min(1))), [StallCause::NoMembers]);
+        assert_eq!(causes(&without_members), [StallCause::NoProgress]);
+    }
+
+    #[test]
+    fn an_open_transaction_is_the_cause_only_if_no_record_precedes_it() {
+        let open_at = |stable: i64, records: i64| {
+            let (group, mut lags) = observation([(Some(4), 10), (Some(0), 0)]);
+            lags.open_transactions.insert(at(0), stable);
+            lags.unread.insert((at(0), stable), ConsumerLag::of_offsets(stable, 0..10));
+            lags.unread.insert((at(0), 4), ConsumerLag { records: Some(records), age: None, deleted: 0 });
+            (group, lags)
+        };
+        assert_eq!(causes(&|_| open_at(4, 6)), [StallCause::OpenTransaction(4)]);
+        assert_eq!(causes(&|_| open_at(5, 5)), [StallCause::OpenTransaction(5)], "offset 4 is a marker");
+        assert_eq!(causes(&|_| open_at(5, 6)), [StallCause::NoProgress]);
+        assert_eq!(causes(&|_| open_at(3, 6)), [StallCause::NoProgress], "it reads uncommitted records");
+        let ends = |n: i64| if n < 4 { open_at(4, 6) } else { observation([(Some(4), 11), (Some(0), 0)]) };
+        assert!(watch(&ends).is_empty(), "the records have only just been committed");
+    }
+
+    #[test]
+    fn a_scan_that_found_no_record_is_no_stall() {
+        let without_age = |records: i64| {
+            let (group, mut lags) = observation([(Some(1), 253), (Some(0), 0)]);
+            lags.unread.insert((at(0), 1), ConsumerLag { records: Some(records), age: None, deleted: 0 });
+            (group, lags)
+        };
+        assert_eq!(stalled(&|_| without_age(52)), []);
+        assert_eq!(stalled(&|_| without_age(252)), [(0, 0)], "the records have no timestamps");
     }
 
     #[test]
@@ -247,7 +360,8 @@ mod tests {
         assert_eq!(stalled(&|n| observation([(Some(0), 10), (Some(n), n + 5)])), [(0, 0)]);
         assert_eq!(stalled(&|n| observation([(Some(0), n), (Some(0), n / 2)])), [(0, 15_000)]);
         assert_eq!(stalled(&|n| observation([(None, 10 + n), (Some(n), n)])), [(0, 15_000)]);
-        assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [(0, 0)]);
+        assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [], "it may have started at the end");
+        assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [(0, 15_000)]);
         assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
     }
 

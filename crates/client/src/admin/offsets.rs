@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
 use crate::connection::check;
-use crate::{Client, ClientError, Connection};
+use crate::{Client, ClientError, Connection, Offsets};
 
 const LIST_OFFSETS_VERSION: i16 = 11;
 
@@ -78,9 +78,20 @@ impl Client {
         wanted: OffsetAt,
     ) -> ByPartition<Option<ListedOffset>> {
         self.ask_leaders(partitions, async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
-            self.ask_offsets(&connection, &partitions, wanted).await
+            self.ask_offsets(&connection, &partitions, wanted, false).await
         })
         .await
+    }
+
+    /// The first offset of the oldest open transaction in each of these partitions that has one before its end in `ends`.
+    /// Leaves out the partitions whose leaders do not respond.
+    pub async fn open_transaction_offsets(&self, partitions: Vec<TopicPartition>, ends: &Offsets) -> Offsets {
+        let ask = async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
+            self.ask_offsets(&connection, &partitions, OffsetAt::Latest, true).await
+        };
+        let listed = self.ask_leaders(partitions, ask).await;
+        let stable = listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset)));
+        stable.filter(|(at, offset)| ends.get(at).is_some_and(|end| offset < end)).collect_map()
     }
 
     /// The partitions that no leader serves within `max_wait`, each with its last error. The metadata
@@ -122,7 +133,7 @@ impl Client {
             let client = self.clone();
             asking.spawn(async move {
                 let response = match client.broker(leader).await {
-                    Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest).await,
+                    Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest, false).await,
                     Err(error) => Err(error),
                 };
                 response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect_map())
@@ -143,6 +154,7 @@ impl Client {
         connection: &Connection,
         partitions: &[TopicPartition],
         wanted: OffsetAt,
+        read_committed: bool,
     ) -> Result<ByPartition<Option<ListedOffset>>, ClientError> {
         let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| ListOffsetsTopic {
             name: Str::from(topic.clone()),
@@ -157,6 +169,7 @@ impl Client {
         });
         let request = ListOffsetsRequest {
             replica_id: -1,
+            isolation_level: i8::from(read_committed),
             topics: topics.collect(),
             timeout_ms: self.timeout_ms(),
             ..ListOffsetsRequest::default()

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use raftsman_client::Client;
-use raftsman_client::group_lag::Stall;
+use raftsman_client::group_lag::{Stall, StallCause};
 use raftsman_health::{Check, Finding, Report, Severity, View, with_timeout};
 use raftsman_metadata::Resource;
 use raftsman_types::{listed, span};
@@ -47,7 +47,7 @@ pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, que
     let image = console.metadata.load();
     let is_hidden = |name: &str| image.topic_by_name(name).is_some() && !user.may_describe(Resource::Topic(name));
     let mut findings = Vec::from_iter(findings.iter().map(|finding| describe(finding, &is_hidden)));
-    findings.extend(describe_stalls(&console.history.stalled_groups(&user), now_ms()));
+    findings.extend(describe_stalls(console.history.stalled_groups(&user), now_ms()));
     Ok(Json(json!({ "findings": findings, "spareNodes": report.spare_nodes() })))
 }
 
@@ -63,21 +63,46 @@ fn describe(finding: &Finding, is_hidden: &dyn Fn(&str) -> bool) -> Value {
     })
 }
 
-/// A finding of the console alone, because it needs the history. `groups` has the names of the first details.
-fn describe_stalls(groups: &[(String, Vec<Stall>)], now_ms: i64) -> Option<Value> {
+/// The findings of the console alone, because they need the history.
+fn describe_stalls(groups: Vec<(String, Vec<Stall>)>, now_ms: i64) -> Vec<Value> {
+    let (inactive, stalled): (Vec<_>, Vec<_>) =
+        groups.into_iter().partition(|(_, stalls)| stalls.iter().all(|stall| stall.cause == StallCause::NoMembers));
+    let kinds = [
+        (stalled, "stalled", Severity::Problem, ["is stalled", "are stalled"]),
+        (inactive, "no-members", Severity::Warning, ["has no members", "have no members"]),
+    ];
+    let describe_kind =
+        |(groups, kind, severity, verbs): (Vec<_>, _, _, _)| describe_groups(&groups, kind, severity, verbs, now_ms);
+    kinds.into_iter().filter_map(describe_kind).collect()
+}
+
+/// The member `groups` has the names of the first details.
+fn describe_groups(
+    groups: &[(String, Vec<Stall>)],
+    kind: &'static str,
+    severity: Severity,
+    [singular, plural]: [&str; 2],
+    now_ms: i64,
+) -> Option<Value> {
     let title = match groups {
         [] => return None,
-        [(name, _)] => format!("Group {name} is stalled"),
-        _ => format!("{} groups are stalled", groups.len()),
+        [(name, _)] => format!("Group {name} {singular}"),
+        _ => format!("{} groups {plural}", groups.len()),
     };
     let named = &groups[..groups.len().min(MAX_NAMED_GROUPS)];
+    let place = |stall: &Stall| match stall.cause {
+        StallCause::OpenTransaction(offset) => {
+            format!("{} (blocked by an open transaction at offset {offset})", stall.at)
+        }
+        StallCause::NoProgress | StallCause::NoMembers => stall.at.to_string(),
+    };
     let detail = |(name, stalls): &(String, Vec<Stall>)| {
         let waited = span(now_ms - stalls.iter().map(|stall| stall.since_ms).min().unwrap_or(now_ms));
-        format!("{name}: no progress in {} for at least {waited}", listed(stalls.iter().map(|stall| &stall.at), 3))
+        format!("{name}: no progress in {} for at least {waited}", listed(stalls.iter().map(place), 3))
     };
     let mut details = Vec::from_iter(named.iter().map(detail));
     details.extend((groups.len() > named.len()).then(|| format!("and {} more", groups.len() - named.len())));
-    let finding = Finding { kind: "stalled", severity: Severity::Problem, title, details, is_from_metadata: false };
+    let finding = Finding { kind, severity, title, details, is_from_metadata: false };
     let mut view = describe(&finding, &|_| false);
     view["groups"] = named.iter().map(|(name, _)| name.as_str()).collect();
     Some(view)
@@ -95,7 +120,25 @@ fn redact<'a>(line: &'a str, is_hidden: &dyn Fn(&str) -> bool) -> &'a str {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_types::TopicPartition;
+
     use super::*;
+
+    #[test]
+    fn a_group_without_members_is_a_warning_and_an_open_transaction_is_named() {
+        let group = |name: &str, cause| {
+            let at = TopicPartition { topic: "t".into(), partition: 0 };
+            (name.to_owned(), vec![Stall { at, committed: Some(7), since_ms: 0, cause }])
+        };
+        let groups = vec![group("nightly", StallCause::NoMembers), group("shop", StallCause::OpenTransaction(7))];
+        let findings = describe_stalls(groups, 60_000);
+        let headings = Value::from_iter(findings.iter().map(|it| json!([it["severity"], it["title"]])));
+        assert_eq!(
+            headings,
+            json!([["problem", "Group shop is stalled"], ["warning", "Group nightly has no members"]])
+        );
+        assert!(findings[0]["details"].to_string().contains("open transaction at offset 7"));
+    }
 
     #[test]
     fn a_line_that_names_a_hidden_topic_is_replaced() {

@@ -1,6 +1,8 @@
 //! Measures the lag of groups for the group pages and the charts. It comes from the replicas, so it needs no permission
 //! to read records.
 
+use std::collections::BTreeSet;
+
 use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags, LagBounds};
 use raftsman_client::{Client, OffsetAt, Offsets};
@@ -68,6 +70,14 @@ pub(super) async fn measure(
     }
     let mut without_offset = uncommitted(groups);
     without_offset.retain(|at| lags.ends.contains_key(at));
+    let behind = asked.iter().map(|(at, _)| at).chain(&without_offset).filter(|at| lags.ends.contains_key(*at));
+    let behind = Vec::from_iter(BTreeSet::from_iter(behind.cloned()));
+    lags.open_transactions = client.open_transaction_offsets(behind, &lags.ends).await;
+    for (at, stable) in &lags.open_transactions {
+        let Some(topic_id) = image.topic_ids.get(&at.topic).copied() else { continue };
+        asked.push((at.clone(), *stable));
+        positions.push((TopicIdPartition { topic_id, partition: at.partition }, *stable));
+    }
     let (unread, starts) = tokio::join!(
         console.replicas.consumer_lag(positions),
         offsets(client, &image, without_offset, OffsetAt::Earliest),

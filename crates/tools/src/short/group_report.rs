@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use clap::Args;
 use futures::StreamExt;
 use raftsman_client::any_group::{self, Group, Kind};
-use raftsman_client::group_lag::{ConsumerLag, GroupLags, MAX_COMMIT_INTERVAL_MS, Stalls};
+use raftsman_client::group_lag::{ConsumerLag, GroupLags, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls};
 use raftsman_client::{Client, GroupListing, GroupMember, WaitingRecords};
 use raftsman_settings::topic;
 use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicPartition, WallTime, listed, span};
@@ -24,7 +24,7 @@ const SCAN_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy, Args)]
 pub struct StallCheck {
     /// If records are waiting, watch for 45 s and name the partitions that make no progress. Exits with 1 if there
-    /// are any.
+    /// are any, unless their group has no members and commits nothing.
     #[arg(long)]
     check_stalls: bool,
 }
@@ -52,6 +52,16 @@ impl Survey {
             }
         }
         let unscanned = scan(client, &mut lags).await;
+        let is_behind = |group: &Group, at: &TopicPartition| lags.lag(group, at).max.is_some_and(|max| max > 0);
+        let mut behind = BTreeSet::new();
+        for group in &groups {
+            behind.extend(group.partitions().into_iter().filter(|at| is_behind(group, at)).cloned());
+        }
+        lags.open_transactions = client.open_transaction_offsets(Vec::from_iter(behind), &lags.ends).await;
+        for (at, stable) in &lags.open_transactions {
+            let end = lags.ends.get(at).unwrap_or(stable);
+            lags.unread.entry((at.clone(), *stable)).or_insert(ConsumerLag::of_offsets(*stable, *stable..*end));
+        }
         Ok(Survey { groups, lags, stalls: Stalls::default(), unscanned, completeness })
     }
 
@@ -87,8 +97,8 @@ impl Survey {
     fn problems(&self, group: &Group) -> Vec<(TopicPartition, String)> {
         let out_of_range = |at: &TopicPartition| Some((at.clone(), self.lags.range_problem(group, at)?));
         let mut problems = Vec::from_iter(group.committed.keys().filter_map(out_of_range));
-        let stalled = format!("stalled: records have waited for {} without progress", span(MAX_COMMIT_INTERVAL_MS));
-        problems.extend(self.stalls.of(&group.described.group_id).into_iter().map(|it| (it.at, stalled.clone())));
+        let stalls = self.stalls.of(&group.described.group_id);
+        problems.extend(stalls.iter().map(|stall| (stall.at.clone(), describe_stall(stall))));
         problems
     }
 
@@ -108,16 +118,36 @@ impl Survey {
             for (at, problem) in self.problems(group) {
                 complain!("WARN group {} in {at}: {problem}", printable(&group.described.group_id));
             }
+            let capped = Vec::from_iter(group.committed.keys().filter(|at| self.lags.is_upper_bound(group, at)));
+            if !capped.is_empty() {
+                let (name, capped) = (printable(&group.described.group_id), listed(capped, 5));
+                complain!(
+                    "WARN the lag of group {name} in {capped} is an upper bound: all the unread batches that were \
+                     examined are aborted or transaction markers"
+                );
+            }
         }
         if let Some(why) = self.unscanned.values().next() {
             complain!("WARN the lag in {} may include transaction markers: {why}", listed(self.unscanned.keys(), 5));
         }
         let mut stalled = self.stalls.groups_with_backlog();
-        stalled.retain(|name| !self.stalls.of(name).is_empty());
+        stalled.retain(|name| self.stalls.of(name).iter().any(|stall| stall.cause != StallCause::NoMembers));
         match stalled.is_empty() {
             true => Ok(()),
             false => Err(Failure::Message(format!("stalled groups: {}", printable(&listed(stalled, 10))))),
         }
+    }
+}
+
+fn describe_stall(stall: &Stall) -> String {
+    let waited = span(MAX_COMMIT_INTERVAL_MS);
+    match stall.cause {
+        StallCause::NoProgress => format!("stalled: records have waited for {waited} without progress"),
+        StallCause::NoMembers => "records are waiting, and the group has no members".to_owned(),
+        StallCause::OpenTransaction(offset) => format!(
+            "an open transaction at offset {offset} has blocked read_committed consumers for {waited}; \
+             `kafka-transactions describe-producers` names its producer"
+        ),
     }
 }
 

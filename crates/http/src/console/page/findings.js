@@ -15,7 +15,7 @@ import { ask } from './server.js';
 const TONES = { critical: 'bad', problem: 'warn', unknown: 'unknown', warning: 'unknown' };
 const TOPICS = '#/topics?internal=1&sort=-state';
 /** @type {Record<string, string>} */
-const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links', stalled: '#/groups' };
+const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links', stalled: '#/groups', 'no-members': '#/groups' };
 
 /**
  * Repeats a check from time to time, and soon after the cluster has changed. Large clusters are checked less often.
