@@ -1,5 +1,5 @@
 //! Words that belong to no flag, as in `kafka-topics --list all`. Most of Kafka's tools ignore them, and tutorials rely
-//! on that.
+//! on that. Ours ignore them only where nothing changes: `--alter --topic my topic` would alter the wrong topic.
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use raftsman_tools::failure::Failure;
@@ -30,8 +30,8 @@ const TOOLS: [&str; 20] = [
     "kafka-topics",
 ];
 
-/// With these flags, an ignored word could remove something else than the user meant, as in `--delete --topic my topic`.
-const DESTRUCTIVE_FLAGS: [&str; 4] = ["delete", "delete_offsets", "remove", "execute"];
+const READ_ONLY_TOOLS: [&str; 4] = ["dump-log", "kafka-broker-api-versions", "kafka-get-offsets", "kafka-log-dirs"];
+const READ_ONLY_FLAGS: [&str; 2] = ["list", "describe"];
 
 pub fn allow(root: Command) -> Command {
     let words = || Arg::new(ID).action(ArgAction::Append).hide(true);
@@ -41,18 +41,20 @@ pub fn allow(root: Command) -> Command {
 /// Returns a warning about the ignored words.
 ///
 /// # Errors
-/// The command is destructive.
+/// The command may change something.
 pub fn check(matches: &ArgMatches) -> Result<Option<String>, Failure> {
     let Some((name, tool)) = matches.subcommand().filter(|(name, _)| TOOLS.contains(name)) else { return Ok(None) };
-    let Some(words) = tool.get_many::<String>(ID) else { return Ok(None) };
-    let words = Vec::from_iter(words.map(String::as_str)).join(" ");
+    let Some(first) = tool.get_one::<String>(ID) else { return Ok(None) };
+    // The rest may be a password.
+    let word = first.split(['=', ' ']).next().unwrap_or_default();
     let has_topic_flag = name == "kafka-topics" || name.starts_with("kafka-console-");
     let takes_topic = has_topic_flag && tool.try_contains_id("topic").is_ok_and(|is_given| !is_given);
-    let tip = if takes_topic { format!(". If {words} is a topic: --topic {words}") } else { String::new() };
-    if DESTRUCTIVE_FLAGS.iter().any(|flag| matches!(tool.try_get_one::<bool>(flag), Ok(Some(true)))) {
-        return Err(Failure::Usage(format!("'{words}' belongs to no flag, so nothing was changed{tip}")));
+    let tip = if takes_topic { format!(". If {word} is a topic: --topic {word}") } else { String::new() };
+    let is_set = |flag: &&str| matches!(tool.try_get_one::<bool>(flag), Ok(Some(true)));
+    if READ_ONLY_TOOLS.contains(&name) || READ_ONLY_FLAGS.iter().any(is_set) {
+        return Ok(Some(format!("WARN '{word}' belongs to no flag and is ignored{tip}")));
     }
-    Ok(Some(format!("WARN '{words}' belongs to no flag and is ignored{tip}")))
+    Err(Failure::Usage(format!("'{word}' belongs to no flag, so nothing was changed. Quote values with blanks{tip}")))
 }
 
 #[cfg(test)]
@@ -63,7 +65,7 @@ mod tests {
     use crate::arguments::Arguments;
 
     #[test]
-    fn extra_words_are_ignored_unless_the_command_is_destructive() {
+    fn extra_words_are_ignored_only_if_the_command_changes_nothing() {
         let outcome = |line: &str| {
             let matches = allow(Arguments::command()).try_get_matches_from(line.split(' ')).unwrap();
             check(&matches).map_err(|failure| failure.to_string())
@@ -72,14 +74,20 @@ mod tests {
         assert_eq!(outcome("raftsman kafka-topics --list"), Ok(None));
         let warning = outcome("raftsman kafka-topics --list all -b h:1").unwrap().unwrap();
         assert!(warning.ends_with("is ignored. If all is a topic: --topic all"), "{warning}");
-        let warning = outcome("raftsman kafka-console-consumer --topic t --from-beginning true").unwrap().unwrap();
-        assert!(warning.ends_with("is ignored"), "{warning}");
+        let warning = outcome("raftsman kafka-configs --describe password=hunter4 more").unwrap().unwrap();
+        assert_eq!(warning, "WARN 'password' belongs to no flag and is ignored");
         for line in [
             "raftsman kafka-topics --delete --topic my topic",
             "raftsman kafka-consumer-groups --reset-offsets --group g --to-latest --all-topics orders --execute",
             "raftsman kafka-acls --remove --topic my topic",
+            "raftsman kafka-topics --alter --topic my topic --partitions 3",
+            "raftsman kafka-configs --alter --topic t --add-config a=1, password=hunter4",
+            "raftsman kafka-acls --add --topic t --allow-principal User:John Smith",
+            "raftsman kafka-console-producer --topic my topic",
+            "raftsman kafka-console-consumer --topic t --group my group",
         ] {
-            assert!(outcome(line).unwrap_err().contains("nothing was changed"), "{line}");
+            let failure = outcome(line).unwrap_err();
+            assert!(failure.contains("nothing was changed") && !failure.contains("hunter4"), "{line}: {failure}");
         }
     }
 }

@@ -29,12 +29,12 @@ use survey::ClusterSnapshot;
 pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     let candidates = arguments.target.resolve_on_node()?;
-    if let Some(ambiguity) = candidates.ambiguity() {
+    if let Some(ambiguity) = candidates.ambiguity().or_else(|| candidates.doubt()) {
         if matches!(action, Action::Execute | Action::Cancel) {
             let remedy = "Nothing was changed. Name the cluster with --bootstrap-server";
             return Err(Failure::Message(format!("{ambiguity}. {remedy}.")));
         }
-        complain!("WARN {ambiguity}. This plan is for the latter.");
+        complain!("WARN {ambiguity}. This plan is for the cluster in the variable.");
     }
     let connection = candidates.chosen;
     connection.run("raftsman-balance", async |client| match action {

@@ -53,6 +53,9 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     if let Some(ambiguity) = candidates.ambiguity() {
         complain!("WARN {ambiguity}, so both were checked. --bootstrap-server selects one.");
     }
+    if let Some(doubt) = candidates.doubt() {
+        complain!("WARN {doubt}. Only the cluster in the variable was checked.");
+    }
     let lines = match &local {
         _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
         Some(local) => output::lines_of_both(&chosen, local),

@@ -3,13 +3,12 @@
 
 use std::time::Duration;
 
-use futures::future::select_ok;
+use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClientOptions};
 
 use super::{ClusterArguments, DEFAULT_SERVER, Origin, Target};
 use crate::failure::Failure;
 use crate::kafka::{ConnectionArguments, SERVERS_VARIABLE, block_on};
-use crate::output::complain;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -19,6 +18,8 @@ pub struct Candidates {
     pub chosen: ConnectionArguments,
     /// The local node, if `chosen` comes from the environment and is not known to be the same cluster.
     pub local: Option<ConnectionArguments>,
+    /// Why the local server could not be asked, if it is not known to be a broker of `chosen` either.
+    pub foreign: Option<String>,
 }
 
 /// What an address leads to.
@@ -32,17 +33,25 @@ enum Probe {
     Foreign(String),
 }
 
+/// How the local server relates to the cluster in the environment.
+#[derive(Debug, PartialEq, Eq)]
+enum LocalNode {
+    SameOrAbsent,
+    Other,
+    Foreign(String),
+}
+
 impl ClusterArguments {
     /// Ignores the addresses in a `--command-config` file, which are meant for other machines.
     pub fn resolve_on_node(&self) -> Result<Candidates, Failure> {
         let Target { connection, origin, .. } = self.resolve()?;
         let local = ConnectionArguments { bootstrap_server: Some(DEFAULT_SERVER.to_owned()), ..connection.clone() };
-        Ok(match origin {
-            Origin::File => Candidates { chosen: local, local: None },
-            Origin::Variable if has_other_local_node(&connection)? => {
-                Candidates { chosen: connection, local: Some(local) }
-            }
-            _ => Candidates { chosen: connection, local: None },
+        let node = if origin == Origin::Variable { find_local_node(&connection)? } else { LocalNode::SameOrAbsent };
+        let chosen = if origin == Origin::File { local.clone() } else { connection };
+        Ok(match node {
+            LocalNode::SameOrAbsent => Candidates { chosen, local: None, foreign: None },
+            LocalNode::Other => Candidates { chosen, local: Some(local), foreign: None },
+            LocalNode::Foreign(why) => Candidates { chosen, local: None, foreign: Some(why) },
         })
     }
 }
@@ -55,36 +64,108 @@ impl Candidates {
             "the local node at {DEFAULT_SERVER} does not report the same cluster as {SERVERS_VARIABLE} ({servers})"
         ))
     }
+
+    /// Says why there may be two clusters, of which only the chosen one can be used.
+    pub fn doubt(&self) -> Option<String> {
+        let (why, servers) = self.foreign.as_ref().zip(self.chosen.bootstrap_server.as_ref())?;
+        Some(format!(
+            "the local server at {DEFAULT_SERVER} may not belong to the cluster in {SERVERS_VARIABLE} ({servers}): {why}"
+        ))
+    }
 }
 
-fn has_other_local_node(connection: &ConnectionArguments) -> Result<bool, Failure> {
+fn is_default(server: &str) -> bool {
+    [DEFAULT_SERVER, "localhost:9092"].contains(&server)
+}
+
+fn find_local_node(connection: &ConnectionArguments) -> Result<LocalNode, Failure> {
     let servers = connection.bootstrap_server()?;
-    if servers.split(',').any(|server| [DEFAULT_SERVER, "localhost:9092"].contains(&server)) {
-        return Ok(false);
+    if servers.split(',').all(is_default) {
+        return Ok(LocalNode::SameOrAbsent);
     }
     let options = connection.properties()?.client_options("raftsman-admin")?;
     // Only the probe's own timeout distinguishes a node that hangs from one that is absent.
     let longer = 2 * PROBE_TIMEOUT;
     let options = ClientOptions { connect_timeout: longer, request_timeout: longer, on_long_wait: None, ..options };
     block_on(async {
-        Ok(match probe(DEFAULT_SERVER, &options).await {
-            Probe::Absent => false,
-            Probe::Unidentified => true,
-            Probe::Foreign(why) => {
-                complain!("WARN using {SERVERS_VARIABLE} ({servers}), not the local server: {why}");
-                false
-            }
-            local @ Probe::Cluster(_) => probe(servers, &options).await != local,
-        })
+        let (local, _) = probe(DEFAULT_SERVER, &options).await;
+        if local == Probe::Absent {
+            return Ok(LocalNode::SameOrAbsent);
+        }
+        let others = servers.split(',').filter(|server| !is_default(server)).map(|server| probe(server, &options));
+        let (others, clients): (Vec<Probe>, Vec<Option<Client>>) = join_all(others).await.into_iter().unzip();
+        let node = compare(local, &others, servers.split(',').any(is_default));
+        if let (LocalNode::Foreign(_), Some(client)) = (&node, clients.iter().flatten().next())
+            && tokio::time::timeout(PROBE_TIMEOUT, has_broker_at_default_port(client)).await == Ok(true)
+        {
+            return Ok(LocalNode::SameOrAbsent);
+        }
+        Ok(node)
     })
 }
 
-async fn probe(servers: &str, options: &ClientOptions) -> Probe {
-    let attempts = select_ok(servers.split(',').map(|server| Client::connect(server, options.clone())));
-    match tokio::time::timeout(PROBE_TIMEOUT, attempts).await {
-        Ok(Ok((client, _))) => client.metadata().cluster_id.clone().map_or(Probe::Unidentified, Probe::Cluster),
+/// `others` are the variable's servers except the local one. `is_listed` tells whether it names that one too.
+fn compare(local: Probe, others: &[Probe], is_listed: bool) -> LocalNode {
+    let differs = others.iter().any(|other| matches!(other, Probe::Cluster(_)) && *other != local);
+    match local {
+        Probe::Absent => LocalNode::SameOrAbsent,
+        // The command is going to fail, with a more useful message.
+        Probe::Foreign(_) if others.iter().all(|it| matches!(it, Probe::Foreign(_) | Probe::Absent)) => {
+            LocalNode::SameOrAbsent
+        }
+        Probe::Foreign(why) => LocalNode::Foreign(why),
+        Probe::Unidentified if is_listed => LocalNode::SameOrAbsent,
+        Probe::Cluster(_) if !differs && (is_listed || others.contains(&local)) => LocalNode::SameOrAbsent,
+        Probe::Unidentified | Probe::Cluster(_) => LocalNode::Other,
+    }
+}
+
+/// Whether a broker of this cluster runs on this machine and has a listener on port 9092.
+async fn has_broker_at_default_port(client: &Client) -> bool {
+    let metadata = client.metadata();
+    let check = async |id: i32, host: &str, port: u16| {
+        // Only an address of this machine can be bound.
+        if tokio::net::UdpSocket::bind((host, 0)).await.is_err() {
+            return false;
+        }
+        let has_port = |listeners: String| listeners.split(',').any(|listener| listener.trim().ends_with(":9092"));
+        port == 9092 || client.broker_config(id, "listeners").await.ok().flatten().is_some_and(has_port)
+    };
+    join_all(metadata.brokers.values().map(|it| check(it.node_id, &it.host, it.port))).await.contains(&true)
+}
+
+async fn probe(server: &str, options: &ClientOptions) -> (Probe, Option<Client>) {
+    let failure = match tokio::time::timeout(PROBE_TIMEOUT, Client::connect(server, options.clone())).await {
+        Ok(Ok(client)) => {
+            let cluster_id = client.metadata().cluster_id.clone();
+            return (cluster_id.map_or(Probe::Unidentified, Probe::Cluster), Some(client));
+        }
         Ok(Err(ClientError::Unreachable { cause, .. })) if cause.contains("refused") => Probe::Absent,
         Ok(Err(ClientError::Connection { .. })) | Err(_) => Probe::Unidentified,
         Ok(Err(error)) => Probe::Foreign(error.to_string()),
+    };
+    (failure, None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_server_in_the_variable_is_compared_with_the_local_one() {
+        let cluster = |id: &str| Probe::Cluster(id.to_owned());
+        let foreign = || Probe::Foreign("TLS".to_owned());
+        for (local, others, is_listed, expected) in [
+            (cluster("a"), vec![cluster("a"), Probe::Absent], false, LocalNode::SameOrAbsent),
+            (cluster("a"), vec![cluster("a"), cluster("b")], false, LocalNode::Other),
+            (cluster("a"), vec![cluster("b")], true, LocalNode::Other),
+            (cluster("a"), vec![Probe::Absent], true, LocalNode::SameOrAbsent),
+            (cluster("a"), vec![Probe::Absent], false, LocalNode::Other),
+            (Probe::Unidentified, vec![cluster("a")], false, LocalNode::Other),
+            (foreign(), vec![cluster("b")], false, LocalNode::Foreign("TLS".to_owned())),
+            (foreign(), vec![foreign()], false, LocalNode::SameOrAbsent),
+        ] {
+            assert_eq!(compare(local, &others, is_listed), expected, "{others:?} {is_listed}");
+        }
     }
 }

@@ -160,7 +160,10 @@ fn read_response(status: u16, body: &[u8], server: &str) -> Result<Value, Regist
     let message = json["message"].as_str().map(|message| format!(": {}", message.trim_end_matches('.')));
     let remedy = match status {
         300..=399 => "; redirects are not followed, so give the URL that it points to",
-        401 => "; it needs valid credentials, such as basic.auth.user.info=USER:PASSWORD",
+        401 => {
+            "; it needs valid credentials, such as basic.auth.user.info=USER:PASSWORD in the properties file. To send \
+                it your SASL user and password, set basic.auth.credentials.source=SASL_INHERIT"
+        }
         _ => "",
     };
     let text = format!("{server} returned {code}{}{remedy}", message.unwrap_or_default());
@@ -271,6 +274,12 @@ mod tests {
         ] {
             assert_eq!(read(urls, others), expected);
         }
+    }
+
+    #[test]
+    fn a_401_names_the_setting_that_sends_the_sasl_credentials() {
+        let error = read_response(401, b"{}", "https://a").unwrap_err().to_string();
+        assert!(error.contains(&format!("{SOURCE}=SASL_INHERIT")), "{error}");
     }
 
     #[test]
