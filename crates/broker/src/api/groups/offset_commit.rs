@@ -29,7 +29,9 @@ pub async fn handle(
     let store = async |known| {
         response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
     };
-    let reset = ctx.caller.client_id.as_deref().is_some_and(is_admin_client).then(|| request.group_id.clone());
+    let software = ctx.software.get().map_or("", |(name, _)| &**name);
+    let client_id = ctx.caller.client_id.as_deref().unwrap_or_default();
+    let reset = is_reset(&request, client_id, software).then(|| request.group_id.clone());
     let reply = commit(ctx, request, names_ids, store).await?;
     if let Some(group) = reset {
         for topic in reply.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
@@ -39,10 +41,15 @@ pub async fn handle(
     Ok(reply)
 }
 
-/// Whether this is the default client ID of the console, of Raftsman's commands or of Java's admin client. Their commits
-/// are offset resets. Only the client ID tells a reset from a commit by a consumer that assigns its own partitions.
-fn is_admin_client(client_id: &str) -> bool {
-    [console_user::CLIENT_ID, "raftsman-admin", "admin"].contains(&client_id) || client_id.starts_with("adminclient-")
+/// A reset looks like a commit by a consumer that assigns its own partitions, so this relies on the default client IDs of
+/// the console, of Raftsman's commands and of Java's admin client.
+fn is_reset(request: &OffsetCommitRequest, client_id: &str, software: &str) -> bool {
+    let is_admin_client = match client_id {
+        // Applications use this ID too. Their libraries send a software name, unlike Raftsman's commands.
+        "admin" => software.is_empty(),
+        id => [console_user::CLIENT_ID, "raftsman-admin"].contains(&id) || id.starts_with("adminclient-"),
+    };
+    is_admin_client && request.member_id.is_empty() && request.generation_id_or_member_epoch < 0
 }
 
 /// Rejects the partitions that do not exist or that the client may not read, and passes the other partitions to
@@ -152,6 +159,16 @@ mod tests {
             partitions: errors.iter().enumerate().map(partition).collect(),
             ..Default::default()
         }
+    }
+
+    #[test]
+    fn a_consumers_commit_is_no_reset_whatever_its_client_id() {
+        let standalone = OffsetCommitRequest::default();
+        let member =
+            OffsetCommitRequest { member_id: Str::from("m"), generation_id_or_member_epoch: 1, ..Default::default() };
+        assert!(is_reset(&standalone, "admin", "") && is_reset(&standalone, "adminclient-1", "java"));
+        assert!(!is_reset(&standalone, "admin", "librdkafka"));
+        assert!(!is_reset(&member, "admin", "") && !is_reset(&member, "adminclient-1", "java"));
     }
 
     #[test]
