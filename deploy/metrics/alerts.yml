@@ -78,6 +78,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+      - alert: RaftsmanConsumerOutOfRange
+        expr: max by (consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
       - alert: RaftsmanTransactionHangs  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_transactions_oldest_seconds > 1000
         labels: {severity: warning}

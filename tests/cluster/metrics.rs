@@ -99,7 +99,8 @@ fn pages_of_a_used_cluster() -> Vec<String> {
         // On a busy machine a replica may fall behind for a moment, or another controller be
         // elected.
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
-        (is_calm && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
+        let has_range = pages.iter().any(|page| page.contains("\nraftsman_consumergroup_offset_out_of_range{"));
+        (is_calm && has_range && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
     });
     wait_until("the node to be ready", WAIT_TIMEOUT, || {
         http::Request::get("/ready").send(addresses[0]).body == "ready\n"
@@ -133,6 +134,7 @@ async fn use_cluster(bootstrap: &str) {
     for group in ["proofreaders", "readers-test", "readers"] {
         client.alter_offsets(group, &offsets).await.expect("offsets can be committed");
     }
+    client.alter_offsets("read-too-far", &[(at(0), 1_000_000)].into()).await.expect("any offset can be committed");
     let mut consumer = Consumer::new(client.clone(), ConsumerOptions::default());
     consumer.assign(vec![(at(0), StartAt::Earliest)]).await.expect("a partition can be assigned");
     while consumer.poll(Duration::from_secs(1)).await.expect("records can be read").is_empty() {}
@@ -158,7 +160,7 @@ fn check_backlog(pages: &[String]) {
         assert!((AGE.as_secs_f64()..AGE.as_secs_f64() + 600.0).contains(&age), "{age}");
     }
     let offsets = pages.concat().matches("\nkafka_consumergroup_current_offset{").count();
-    assert_eq!(offsets, PARTITIONS as usize, "the other groups and topics are filtered out");
+    assert_eq!(offsets, PARTITIONS as usize + 1, "all groups but two, and the other topics, are filtered out");
     let written = "kafka_server_brokertopicmetrics_messagesin_total{topic=\"orders\"}";
     assert_eq!(sum(pages, written), f64::from(PARTITIONS * 10));
     assert_eq!(sum(pages, ACTIVE_CONTROLLERS), 1.0);

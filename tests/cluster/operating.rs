@@ -83,6 +83,43 @@ fn commands_console_and_metrics_agree_on_lag_and_the_log_has_the_changes() {
 }
 
 #[test]
+fn the_lag_before_a_long_aborted_or_an_open_transaction_is_told_apart() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let (tools, at) = (cluster.tools(), TopicPartition { topic: "orders".into(), partition: 0 });
+    tools.create_topic("orders", 1, 1);
+    let open = tools.ask(async |client| {
+        let options = TransactionOptions { transactional_id: "shop".to_owned(), ..TransactionOptions::default() };
+        let mut producer = TransactionalProducer::start(client.clone(), options).await?;
+        let mut transaction = producer.begin().await?;
+        for _ in 0..250 {
+            transaction.send(ProducerRecord { topic: "orders".into(), ..ProducerRecord::default() }).await?.await?;
+        }
+        let open = client.open_transaction_offsets(vec![at.clone()], &[(at.clone(), 250)].into()).await;
+        transaction.abort().await?;
+        Ok(open)
+    });
+    assert_eq!(open.expect("the transaction ends").get(&at), Some(&0));
+    let commit = || tools.ask(async |client| client.alter_offsets("billing", &[(at.clone(), 0)].into()).await).is_ok();
+    wait_until("the offset to be committed", WAIT_TIMEOUT, commit);
+    wait_until("the lag to be called an upper bound", WAIT_TIMEOUT, || {
+        let words = ["groups", "list", "-b", &cluster.bootstrap_servers()];
+        let output = Command::new(raftsman_binary()).args(words).output().expect("the command starts");
+        String::from_utf8_lossy(&output.stderr).contains("in orders-0 is an upper bound")
+    });
+}
+
+#[test]
+fn the_example_configurations_differ_only_in_the_log_directory() {
+    let settings = |path: &str| {
+        let text = std::fs::read_to_string(raftsman_testkit::repository().join(path)).expect("the file exists");
+        Vec::from_iter(text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned))
+    };
+    let for_clones = settings("config/server.properties").join("\n");
+    let for_servers = for_clones.replace("log.dirs=raftsman-data/server", "log.dirs=/var/lib/raftsman");
+    assert_eq!(settings("deploy/config/server.properties").join("\n"), for_servers);
+}
+
+#[test]
 fn a_reassignment_to_a_broker_that_has_died_is_cancelled_with_its_throttles() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
     let tools = cluster.tools();

@@ -137,11 +137,11 @@ impl Product {
 
     /// The commented `server.properties`, with this directory for the data.
     fn properties(&self, data: &str) -> io::Result<String> {
-        let text = fs::read_to_string(root().join("config/server.properties"))?;
-        let (before, after) = ("log.dirs=raftsman-data/server\n", format!("log.dirs={data}\n"));
+        let text = fs::read_to_string(root().join("deploy/config/server.properties"))?;
+        let (before, after) = ("log.dirs=/var/lib/raftsman\n", format!("log.dirs={data}\n"));
         match text.contains(before) {
             true => Ok(text.replace(before, &after)),
-            false => Err(io::Error::other("config/server.properties has no log.dirs=raftsman-data/server")),
+            false => Err(io::Error::other("deploy/config/server.properties has no log.dirs=/var/lib/raftsman")),
         }
     }
 
