@@ -33,7 +33,7 @@ impl ClientBudgets {
             given.and_then(|bytes| usize::try_from(bytes).ok())
         };
         let mut partitions = self.partitions.lock();
-        partitions.used = (image.partition_bytes(config.node_id) + image.deleted_partition_bytes()) as usize;
+        partitions.used = image.partition_bytes(config.node_id) as usize;
         self.producers.memory.set_limit(given(node::PRODUCER_IDS_MAX_BYTES).unwrap_or(config.memory.client_state()));
         for budget in Budget::ALL {
             self.coordinators.set_limit(budget, given(name_and_setting(budget).1));

@@ -85,7 +85,7 @@ fn every_path_that_adds_partitions_is_checked() {
 }
 
 #[test]
-fn a_standby_limits_the_metadata() {
+fn a_standby_limits_the_metadata_including_deleted_topics() {
     let world = &mut world();
     report_budget(world, STANDBY, Footprint { topics: 2, partitions: 11, replicas: 0 }.bytes());
     assert!(is_rejected(world, BUDGET, |world| create(world, "__consumer_offsets", 501, 1)));
@@ -93,37 +93,13 @@ fn a_standby_limits_the_metadata() {
     world.run(&world.forwarded(7, KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() })));
     assert_eq!(Vec::from_iter(world.image.topic_ids.keys().map(|name| &**name)), ["fits", "t"]);
     delete(world, "fits");
+    assert!(is_rejected(world, "deleted.topic.retention.ms", |world| grow(world, 2)));
     assert!(!is_rejected(world, BUDGET, |world| deleted_topics::request(world, &["undelete", "fits"])));
-    assert_eq!([11, 12].map(|count| is_rejected(world, BUDGET, |world| grow(world, count + 1))), [false, true]);
+    world.wall_time.0 += world.settings.deleted_topic_retention_ms;
+    world.run(&Request::ExpireDeletedTopics);
+    assert!(!is_rejected(world, BUDGET, |world| grow(world, 11)));
     world.controllers.0.remove(&BrokerId(STANDBY));
     assert!(!is_rejected(world, BUDGET, |world| grow(world, 100)), "the standby has left the quorum");
-}
-
-#[test]
-fn the_oldest_deleted_topics_give_way_to_new_partitions_and_to_nothing_else() {
-    let world = &mut world();
-    for name in ["old", "middle", "new"] {
-        world.run(&create(world, name, 10, 1));
-        world.wall_time.0 += 1;
-        delete(world, name);
-    }
-    let kept = |world: &World| {
-        let mut names = Vec::from_iter(world.image.deleted_topics.values().map(|it| it.topic.name.to_string()));
-        names.sort_unstable();
-        names
-    };
-    report_budget(world, STANDBY, Footprint { topics: 4, partitions: 31, replicas: 0 }.bytes());
-    world.run(&create(world, "too-large", 40, 1));
-    assert_eq!(kept(world), ["middle", "new", "old"]);
-    world.run(&create(world, "fits", 5, 1));
-    assert_eq!(kept(world), ["middle", "new"]);
-    report_budget(world, STANDBY, Footprint { topics: 3, partitions: 16, replicas: 0 }.bytes());
-    world.run(&deleted_topics::request(world, &["undelete", "new"]));
-    world.run(&create(world, "_schemas", 1, 1));
-    assert_eq!((kept(world), world.image.topics.len()), (vec!["middle".to_owned()], 4));
-    report_budget(world, STANDBY, Footprint { topics: 5, partitions: 27, replicas: 0 }.bytes());
-    world.run(&grow(world, 2));
-    assert_eq!(kept(world).len(), 0);
 }
 
 #[test]

@@ -67,14 +67,15 @@ impl PartitionCounts {
 }
 
 impl MetadataImage {
-    /// The estimated memory that topics, partitions and replicas take on a node, without deleted topics.
+    /// The estimated memory that topics, partitions and replicas take on a node.
     pub fn partition_bytes(&self, node: BrokerId) -> u64 {
         let counts = &self.partition_counts;
+        let topics = self.topics.len() + self.deleted_topics.len();
         let replicas = counts.replicas.get(&node).copied().unwrap_or(0);
-        Footprint { topics: self.topics.len(), partitions: counts.live, replicas }.bytes()
+        Footprint { topics, partitions: counts.live + counts.deleted, replicas }.bytes()
     }
 
-    /// The estimated memory that retained deleted topics take on every node.
+    /// The part of every node's [`partition_bytes`](Self::partition_bytes) that retained deleted topics take.
     pub fn deleted_partition_bytes(&self) -> u64 {
         Footprint { topics: self.deleted_topics.len(), partitions: self.partition_counts.deleted, replicas: 0 }.bytes()
     }

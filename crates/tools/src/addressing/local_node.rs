@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClientOptions};
+use raftsman_net::listener::ListeningSocket;
 
 use super::{ClusterArguments, DEFAULT_SERVER, Origin, Target};
 use crate::failure::Failure;
@@ -125,7 +126,8 @@ async fn has_broker_at_default_port(client: &Client) -> bool {
     let metadata = client.metadata();
     let check = async |id: i32, host: &str, port: u16| {
         // Only an address of this machine can be bound.
-        if tokio::net::UdpSocket::bind((host, 0)).await.is_err() {
+        let mut addresses = tokio::net::lookup_host((host, 0)).await.into_iter().flatten();
+        if !addresses.any(|address| ListeningSocket::bind_address(address).is_ok()) {
             return false;
         }
         let has_port = |listeners: String| listeners.split(',').any(|listener| listener.trim().ends_with(":9092"));

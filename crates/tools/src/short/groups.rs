@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::Client;
+use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, listed};
 

@@ -17,7 +17,6 @@ use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, che
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
-use crate::decide::partitions::deleted;
 use crate::decide::partitions::limits::Limits;
 use crate::decide::partitions::placement::Placement;
 use crate::decide::partitions::reassignment::target_replicas;
@@ -64,7 +63,6 @@ pub(super) fn create_partitions(
             error_message: message,
         });
     }
-    deleted::make_room(call.context, &mut draft);
     let throttle_time_ms = allowance.throttle_time_ms();
     draft.with_response(CreatePartitionsResponse { throttle_time_ms, results }, request.validate_only)
 }

@@ -21,7 +21,6 @@ use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rej
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
-use crate::decide::partitions::deleted;
 use crate::decide::partitions::limits::Limits;
 use crate::decide::partitions::placement::Placement;
 
@@ -86,7 +85,6 @@ pub(super) fn create_topics(
     if request.validate_only {
         topics.iter_mut().for_each(|topic| topic.topic_id = Uuid::default());
     }
-    deleted::make_room(call.context, &mut draft);
     let throttle_time_ms = allowance.throttle_time_ms();
     draft.with_response(CreateTopicsResponse { throttle_time_ms, topics }, request.validate_only)
 }

@@ -15,7 +15,6 @@ use raftsman_types::{
 
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
 use super::election::{Election, Target, directory_of, without};
-use super::limits::Limits;
 use crate::decide::context::{
     BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, rejection,
 };
@@ -93,33 +92,13 @@ pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
             partitions += deleted.topic.partitions.len();
         }
         if is_over || topics > MAX_KEPT_TOPICS || partitions > MAX_KEPT_PARTITIONS {
-            forget(draft, &deleted);
+            draft.push(MetadataRecord::ForgetTopic { topic_id: deleted.topic.id });
+            if !deleted.remote_logs.is_empty() {
+                abandon_prefix(draft, deleted.topic.id, deleted.deleted_at);
+            }
+            draft.may_split();
         }
     }
-}
-
-/// Permanently removes the oldest deleted topics whose memory the draft's new partitions need. Call this after a
-/// request's last creation.
-pub(in crate::decide) fn make_room(context: &DecisionContext<'_>, draft: &mut Draft) {
-    // An undelete leaves the sum unchanged, so it never displaces another deleted topic.
-    let total = |image: &MetadataImage| image.partition_counts.live + image.partition_counts.deleted;
-    if draft.image().deleted_topics.is_empty() || total(draft.image()) <= total(context.image) {
-        return;
-    }
-    let left = Limits::new(context, draft.image()).left_for_deleted_topics();
-    while draft.image().deleted_partition_bytes() > left
-        && let Some(oldest) = draft.image().deleted_topics.values().min_by_key(|deleted| deleted.deleted_at).cloned()
-    {
-        forget(draft, &oldest);
-    }
-}
-
-fn forget(draft: &mut Draft, deleted: &DeletedTopic) {
-    draft.push(MetadataRecord::ForgetTopic { topic_id: deleted.topic.id });
-    if !deleted.remote_logs.is_empty() {
-        abandon_prefix(draft, deleted.topic.id, deleted.deleted_at);
-    }
-    draft.may_split();
 }
 
 pub(in crate::decide) fn expire_topics(context: &DecisionContext<'_>) -> Decision<()> {

@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{Footprint, MetadataImage, MetadataRecord, NodeLimits, PartitionImage, TopicImage};
-use raftsman_settings::node::{PARTITIONS_MAX_BYTES, TOPIC_MAX_PARTITIONS, TOPIC_MIN_REPLICATION_FACTOR};
+use raftsman_settings::node::{
+    DELETED_TOPIC_RETENTION_MS, PARTITIONS_MAX_BYTES, TOPIC_MAX_PARTITIONS, TOPIC_MIN_REPLICATION_FACTOR,
+};
 use raftsman_types::{BrokerId, CollectMap, ErrorCode, is_internal_topic};
 
 use super::reassignment::target_replicas;
@@ -52,8 +54,8 @@ impl<'a> Limits<'a> {
         self.check_budgets(metadata, added.iter().flatten())
     }
 
-    /// Checks an undelete. Topic policies do not apply to existing data, and the metadata of a deleted topic is already
-    /// in memory.
+    /// Checks an undelete. Topic policies do not apply to existing data, and the metadata of a deleted topic already
+    /// counts against the budgets.
     pub fn check_undelete(&self, name: &str, topic: &TopicImage) -> Result<(), RequestError> {
         if is_exempt(name) && topic.partitions.len() <= MAX_EXEMPT_PARTITIONS {
             return Ok(());
@@ -85,15 +87,6 @@ impl<'a> Limits<'a> {
     pub fn spare_replicas(&self, id: BrokerId) -> u64 {
         let budget = self.nodes.get(&id).and_then(|limits| self.image.partition_budget(id, *limits));
         (budget.unwrap_or(u64::MAX) / 4 * 3).saturating_sub(self.image.partition_bytes(id)) / Footprint::REPLICA_BYTES
-    }
-
-    /// The memory that is left for deleted topics on the fullest node. Nodes that exceed their budget anyway are ignored,
-    /// because giving up every deleted topic would not help them.
-    pub fn left_for_deleted_topics(&self) -> u64 {
-        let left = |(id, limits): (&BrokerId, &NodeLimits)| {
-            self.image.partition_budget(*id, *limits)?.checked_sub(self.image.partition_bytes(*id))
-        };
-        self.nodes.iter().filter_map(left).min().unwrap_or(u64::MAX)
     }
 
     fn check_partition_count(&self, topic: &str, count: usize) -> Result<(), RequestError> {
@@ -131,9 +124,16 @@ impl<'a> Limits<'a> {
             if added > 0
                 && let Some(budget) = self.image.partition_budget(*id, *limits).filter(|budget| needed > *budget)
             {
+                let retained = self.image.deleted_partition_bytes();
+                let remedy = match needed - retained <= budget {
+                    true => format!(
+                        "Deleted topics take {retained} bytes until {DELETED_TOPIC_RETENTION_MS} ends. Wait for that"
+                    ),
+                    false => "Delete topics".to_owned(),
+                };
                 return violation(format!(
                     "Node {id} would need {needed} bytes for partitions, but its {PARTITIONS_MAX_BYTES} is {budget}. \
-                     Delete topics, give the node more memory, or raise the setting."
+                     {remedy}, give the node more memory, or raise the setting."
                 ));
             }
         }

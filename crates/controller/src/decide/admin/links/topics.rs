@@ -170,7 +170,6 @@ impl LinkChange<'_> {
         for (partition, replicas) in (0..).zip(plan.replicas) {
             create(&mut self.draft, topic_id, &source.name, partition, replicas);
         }
-        deleted::make_room(context, &mut self.draft);
         Ok(())
     }
 
@@ -189,7 +188,6 @@ impl LinkChange<'_> {
             for (partition, replicas) in (present..).zip(added) {
                 create(&mut self.draft, topic.id, &topic.name, partition, replicas);
             }
-            deleted::make_room(self.call.context, &mut self.draft);
         }
         let settings = self.settings(source)?;
         let resource = ConfigResource::topic(topic.name.clone());
