@@ -172,7 +172,6 @@ impl Client {
             isolation_level: i8::from(read_committed),
             topics: topics.collect(),
             timeout_ms: self.timeout_ms(),
-            ..ListOffsetsRequest::default()
         };
         let response = connection.request(&request, LIST_OFFSETS_VERSION).await?;
         let mut results = BTreeMap::new();

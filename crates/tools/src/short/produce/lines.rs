@@ -26,12 +26,11 @@ pub fn unreadable(error: io::Error) -> String {
     format!("cannot read the input: {error}")
 }
 
-/// Calls `emit` with the number of each record's first line, and its text.
-pub fn read(
-    input: &Input,
-    reader: &Reader,
-    emit: &mut dyn FnMut(usize, &[u8]) -> Result<(), String>,
-) -> Result<(), String> {
+/// Takes the number of a record's first line, and its text.
+type Emit<'a> = dyn FnMut(usize, &[u8]) -> Result<(), String> + 'a;
+
+/// Calls `emit` for each record.
+pub fn read(input: &Input, reader: &Reader, emit: &mut Emit<'_>) -> Result<(), String> {
     let mut bytes = input.open().map_err(unreadable)?;
     let head = bytes.fill_buf().map_err(unreadable)?;
     if head.is_empty() {
