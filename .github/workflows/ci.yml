@@ -57,4 +57,8 @@ jobs:
           rustup toolchain install "$RUST_VERSION" --profile minimal
           rustup default "$RUST_VERSION"
       - run: cargo run -- demo
+      - name: Check that the tests reuse that build
+        run: |
+          cargo test --no-run --message-format=json >target/units.json
+          jq --exit-status --slurp 'map(select(.target.kind == ["bin"] and .target.name == "raftsman") | .fresh) == [true]' target/units.json
       - run: cargo test

@@ -36,6 +36,7 @@ jobs:
           sudo sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/ubuntu.sources
           sudo apt-get update
           sudo apt-get install --yes busybox-static libc6-dev bash libtinfo6 ca-certificates
+          sudo apt-get install --yes --no-install-recommends ubuntu-dev-tools
       - name: Build and test the packages and the image
         run: cargo xtask dist
       - run: .ci/release download-sources target/dist
@@ -68,10 +69,11 @@ jobs:
           rustup default "$RUST_VERSION"
           echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
       - run: .ci/release collect "$IMAGE" target/assets target/artifacts/*
-      # The release stays a draft until the image that its chart names exists.
+      # The release stays a draft until the image that its chart names exists. A repeated run replaces the draft.
       - name: Upload the files
         run: |
-          .ci/release notes "$IMAGE" >target/notes.md
+          .ci/release notes "$IMAGE" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" >target/notes.md
+          if [ "$(gh release view "$GITHUB_REF_NAME" --json isDraft --jq .isDraft)" = true ]; then gh release delete "$GITHUB_REF_NAME" --yes; fi
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes-file target/notes.md target/assets/*
       - name: Push the image
         run: |
