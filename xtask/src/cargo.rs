@@ -1,6 +1,6 @@
 //! Runs cargo. All commands that need a debug build use [`build`], so that they share one.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
@@ -65,20 +65,36 @@ pub fn build(package: Option<&str>) -> Result<Vec<TestProgram>, String> {
 }
 
 /// The program under test: `RAFTSMAN_BINARY` if that is set, or the one built with these tests.
-pub fn binary(programs: &[TestProgram]) -> PathBuf {
+pub fn binary(programs: &[TestProgram]) -> Result<PathBuf, String> {
     if let Some(given) = std::env::var_os("RAFTSMAN_BINARY") {
         println!("RAFTSMAN_BINARY is set, so {} is tested", given.display());
-        return root().join(given);
+        return Ok(root().join(given));
     }
     // Test programs are in `deps`, a directory next to the program.
     let profile = programs.first().and_then(|program| program.path.ancestors().nth(2));
-    profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman")
+    let built = profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman");
+    // Only the system tests build the program, and only they start it.
+    if !programs.iter().any(|program| !program.is_unit && ["tests", "cli"].contains(&program.package.as_str())) {
+        return Ok(built);
+    }
+    link_as_checked(&built).map_err(|error| format!("{}: {error}", built.display()))
+}
+
+/// Gives the program a second path, because `cargo run` replaces the first with a build without debug assertions.
+fn link_as_checked(built: &Path) -> std::io::Result<PathBuf> {
+    let directory = built.with_file_name("checked");
+    std::fs::create_dir_all(&directory)?;
+    let staging = tempfile::tempdir_in(&directory)?;
+    let (new, path) = (staging.path().join("raftsman"), directory.join("raftsman"));
+    std::fs::hard_link(built, &new)?;
+    std::fs::rename(new, &path)?;
+    Ok(path)
 }
 
 /// Like [`binary`], but builds it first.
 pub fn built_binary() -> Result<PathBuf, String> {
     let is_given = std::env::var_os("RAFTSMAN_BINARY").is_some();
-    Ok(binary(&if is_given { Vec::new() } else { build(Some("tests"))? }))
+    binary(&if is_given { Vec::new() } else { build(Some("tests"))? })
 }
 
 /// Cargo's arguments for the test programs of a crate. `--tests` would add the system tests.

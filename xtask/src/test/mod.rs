@@ -59,7 +59,7 @@ pub fn run(Arguments { filters, rest, long, package, stress }: &Arguments) -> Re
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }
     let mut pool = Pool::new(crate::root::target())?;
-    pool.use_programs(&programs, crate::cargo::binary(&programs));
+    pool.use_programs(&programs, crate::cargo::binary(&programs)?);
     let Some(rounds) = stress else { return run_tests(chosen, &left_out, pool) };
     pool.at_once *= 3;
     let round =
@@ -80,7 +80,7 @@ pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), S
     let mut test = std::process::Command::new(&programs.first().ok_or("cargo built no test program")?.path);
     test.args(["--ignored", "--nocapture", "--test-threads=1", "--exact"]).args(names);
     test.envs([crate::cargo::CHECKED_PROFILE]);
-    test.env("RAFTSMAN_BINARY", crate::cargo::binary(&programs)).envs(environment.iter().copied());
+    test.env("RAFTSMAN_BINARY", crate::cargo::binary(&programs)?).envs(environment.iter().copied());
     crate::cargo::execute(&mut test).map_err(|_| "failed: the output above says why".to_owned())
 }
 

@@ -1,5 +1,7 @@
 //! Only an unoptimized build says that it is slow.
 
+use std::path::Path;
+
 use raftsman_testkit::http::Request;
 use raftsman_testkit::{ClusterOptions, ProcessCluster};
 
@@ -9,7 +11,8 @@ const COMMAND: &str = "cargo build --release";
 /// Checks that the text has the notice exactly once if this build is unoptimized, and otherwise never.
 pub fn check_notice(text: &str) {
     // The optimization of another program is unknown.
-    let is_this_build = raftsman_testkit::raftsman_binary() == std::path::Path::new(env!("CARGO_BIN_EXE_raftsman"));
+    let directory = Path::new(env!("CARGO_BIN_EXE_raftsman")).parent().expect("the program is in a directory");
+    let is_this_build = raftsman_testkit::raftsman_binary().starts_with(directory);
     let notices = text.lines().filter(|line| line.contains("unoptimized") && line.contains(COMMAND)).count();
     assert!(notices == usize::from(IS_UNOPTIMIZED) || !is_this_build, "{notices} notices in\n{text}");
 }
