@@ -50,11 +50,13 @@ pub fn check(matches: &ArgMatches) -> Result<Option<String>, Failure> {
     let has_topic_flag = name == "kafka-topics" || name.starts_with("kafka-console-");
     let takes_topic = has_topic_flag && tool.try_contains_id("topic").is_ok_and(|is_given| !is_given);
     let tip = if takes_topic { format!(". If {word} is a topic: --topic {word}") } else { String::new() };
+    // This tool takes passwords, and the word may be the part of one after a blank.
+    let shown = if name == "kafka-configs" { "an argument".to_owned() } else { format!("'{word}'") };
     let is_set = |flag: &&str| matches!(tool.try_get_one::<bool>(flag), Ok(Some(true)));
     if READ_ONLY_TOOLS.contains(&name) || READ_ONLY_FLAGS.iter().any(is_set) {
-        return Ok(Some(format!("WARN '{word}' belongs to no flag and is ignored{tip}")));
+        return Ok(Some(format!("WARN {shown} belongs to no flag and is ignored{tip}")));
     }
-    Err(Failure::Usage(format!("'{word}' belongs to no flag, so nothing was changed. Quote values with blanks{tip}")))
+    Err(Failure::Usage(format!("{shown} belongs to no flag, so nothing was changed. Quote values with blanks{tip}")))
 }
 
 #[cfg(test)]
@@ -74,7 +76,7 @@ mod tests {
         assert_eq!(outcome("raftsman kafka-topics --list"), Ok(None));
         let warning = outcome("raftsman kafka-topics --list all -b h:1").unwrap().unwrap();
         assert!(warning.ends_with("is ignored. If all is a topic: --topic all"), "{warning}");
-        let warning = outcome("raftsman kafka-configs --describe password=hunter4 more").unwrap().unwrap();
+        let warning = outcome("raftsman kafka-acls --list password=hunter4 more").unwrap().unwrap();
         assert_eq!(warning, "WARN 'password' belongs to no flag and is ignored");
         for line in [
             "raftsman kafka-topics --delete --topic my topic",
@@ -82,6 +84,7 @@ mod tests {
             "raftsman kafka-acls --remove --topic my topic",
             "raftsman kafka-topics --alter --topic my topic --partitions 3",
             "raftsman kafka-configs --alter --topic t --add-config a=1, password=hunter4",
+            "raftsman kafka-configs --alter --user u --add-config SCRAM-SHA-256=[password=a hunter4]",
             "raftsman kafka-acls --add --topic t --allow-principal User:John Smith",
             "raftsman kafka-console-producer --topic my topic",
             "raftsman kafka-console-consumer --topic t --group my group",
