@@ -129,6 +129,8 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     assert_eq!(browser.complaints, Vec::<String>::new());
 
     // A restarted node receives all metadata again, and must not show it as recent events.
+    // The page lists only the latest events, so the topic has to be new.
+    cluster.tools().create_topic("recent", 1, 3);
     browser.wait_for("was created");
     cluster.node(1).kill();
     cluster.node(1).start();
