@@ -19,6 +19,8 @@ use crate::requests::unavailable::ReplicaUnavailable;
 pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
+    /// The name in `path`. The topic may since have been deleted, or undeleted under another name.
+    pub name: TopicPartition,
     pub cause: OpenFailure,
 }
 

@@ -153,6 +153,8 @@ impl ReplicaManager {
         let in_the_way = corrupt.iter().find(|(other, replica)| **other != at && replica.path == *path);
         let Some(stray) = in_the_way.map(|(stray, _)| *stray) else { return true };
         corrupt.remove(&stray);
+        drop(corrupt);
+        self.inner.absent.files_lost.lock().insert(stray);
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 

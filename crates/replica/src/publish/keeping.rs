@@ -34,7 +34,7 @@ impl ReplicaManager {
         let relied_on = |at: &TopicIdPartition| {
             let deleted = image.deleted_partition(*at).filter(|state| state.holders().contains(&me));
             let live = image.partition(*at).filter(|state| relies_on_old_files(&image, *at, state, me));
-            let state = deleted.or(live).filter(|_| self.partition(*at).is_none())?;
+            let state = deleted.or(live).filter(|_| !self.is_unreadable(*at) && self.partition(*at).is_none())?;
             Some((*at, state.partition_epoch))
         };
         let relied_on: Vec<_> = lost.iter().filter_map(relied_on).collect();
@@ -178,6 +178,9 @@ impl ReplicaManager {
             }
             Ok(_) => "some of its segments are missing".to_owned(),
             Err(LogError::Storage(error)) if !error.is_unreadable() => return directory.fail(core, &error),
+            Err(error @ LogError::Storage(_)) if image.partition(at).is_some_and(|it| it.replicas.len() == 1) => {
+                return self.reopen_later(directory, name, kept, error);
+            }
             Err(error) => error.to_string(),
         };
         tracing::error!(partition = %name, "the kept replica is corrupt and will be copied from its leader: {corruption}");

@@ -76,10 +76,10 @@ impl ReplicaManager {
         };
         let (mut log, _) = open(opening)?;
         log.flush(core.wall_time())?;
-        self.inner.corrupt.lock().remove(&at);
         self.inner.memory.grant(&mut log);
         let partition = Partition::new(Arc::clone(core), at, Arc::clone(&name.topic), directory, log, 0, settings);
         self.inner.partitions.write().insert(at, Arc::clone(&partition));
+        self.inner.corrupt.lock().remove(&at);
         Ok(partition)
     }
 

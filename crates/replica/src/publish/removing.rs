@@ -27,6 +27,11 @@ impl ReplicaManager {
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
         self.keep(deleted().map(|change| change.at).filter(may_return), image);
         self.delete(deleted().map(|change| change.at), "their topics were deleted");
+        self.inner.corrupt.lock().retain(|at, replica| {
+            let is_over = !may_return(at)
+                && (delta.deleted_topics.contains(&at.topic_id) || deleted().any(|change| change.at == *at));
+            !is_over || !replica.directory.retire(&self.inner.core, std::slice::from_ref(&replica.path), Duration::ZERO)
+        });
         deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
     }
 
@@ -198,7 +203,9 @@ impl ReplicaManager {
         self.delete_moved(known.into_iter(), image);
         self.inner.corrupt.lock().retain(|at, replica| {
             let path = std::slice::from_ref(&replica.path);
+            let is_only_copy = image.deleted_partition(*at).is_some_and(|state| state.replicas[..] == [core.me()]);
             match image.partition(*at) {
+                None if is_only_copy && replica.reopening().is_some() => true,
                 None => !replica.directory.set_strays_aside(core, path),
                 Some(state) if is_outdated || state.has_replica(core.me()) => true,
                 Some(_) => !replica.directory.retire(core, path, Duration::ZERO),

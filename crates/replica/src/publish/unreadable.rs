@@ -1,17 +1,20 @@
-//! Opens a partition's only replica after a read error has kept it closed at startup.
+//! Opens a partition's only replica after a read error has kept it closed at startup or during an undelete.
 //!
 //! The controller does not learn of the error, so this broker stays the leader, and no election is needed afterwards.
 //! Clients get retriable errors meanwhile. Only the operator can give up the unreadable records.
+//! If the topic is deleted, the files stay in place, and are renamed for a later undelete once they are readable.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::LogOpening;
+use raftsman_log::dir::{KeptPartition, QuarantineKind, Quarantined};
+use raftsman_log::{LogError, LogOpening};
 use raftsman_types::{MonotonicTime, Offset, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
 use crate::bookkeeping::absent::{CorruptReplica, OpenFailure, Reopening};
+use crate::partition::core::Directory;
 
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
@@ -19,6 +22,33 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 const BACKOFF_FACTOR: u32 = 30;
 
 impl ReplicaManager {
+    pub(super) fn is_unreadable(&self, at: TopicIdPartition) -> bool {
+        self.inner.corrupt.lock().get(&at).is_some_and(|replica| replica.reopening().is_some())
+    }
+
+    /// Keeps trying to open an undeleted replica.
+    pub(super) fn reopen_later(
+        &self,
+        directory: &Arc<Directory>,
+        name: TopicPartition,
+        kept: &KeptPartition,
+        error: LogError,
+    ) {
+        let core = &self.inner.core;
+        tracing::error!(partition = %name, "the undeleted replica is unreadable, and will be opened again: {error}");
+        let topic = Arc::clone(&name.topic);
+        let entry = Quarantined { at: kept.at, topic, since: core.wall_time(), kind: QuarantineKind::Truncated };
+        let quarantine = directory.files.quarantine_path(&entry);
+        let cause = OpenFailure::Unreadable(Reopening { error, due: core.now(), backoff: Duration::ZERO, quarantine });
+        let path = directory.files.partition_path(&name.topic, name.partition);
+        directory.unopened.lock().insert(name.clone(), kept.log_end_offset);
+        self.inner
+            .corrupt
+            .lock()
+            .insert(kept.at, CorruptReplica { directory: Arc::clone(directory), path, name, cause });
+        core.findings.wake.notify_one();
+    }
+
     /// When [`reopen_unreadable`](Self::reopen_unreadable) has work next.
     pub(crate) fn next_reopening(&self) -> Option<MonotonicTime> {
         self.inner.corrupt.lock().values().filter_map(|replica| Some(replica.reopening()?.due)).min()
@@ -52,23 +82,28 @@ impl ReplicaManager {
         let mut reopening = replica.reopening()?.clone();
         reopening.due = began + MIN_BACKOFF;
         let image = core.current_image().filter(|_| !publishing.stopped && !replica.directory.is_offline());
-        if let Some(image) = image
-            && let Some(topic) = image.topic(at.topic_id)
-        {
-            let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
+        if let Some(image) = image {
+            let name = &replica.name;
             let open = |opening: LogOpening| match may_lose_data {
                 true => opening.open_incomplete(),
                 false => opening.open_for_repair(&|_| (), &reopening.quarantine),
             };
-            match self.open_again(&name, at, &replica, &image, open) {
+            // Otherwise, the replica could be reported as lost while it is renamed.
+            self.inner.absent.files_lost.lock().remove(&at);
+            match self.open_again(name, at, &replica, &image, open) {
                 Ok(partition) => {
                     tracing::info!(partition = %name, "the replica that was unreadable is open");
                     if let Err(error) = replica.directory.quarantine.load(&replica.directory.files) {
                         tracing::warn!("cannot list the quarantine: {error}");
                     }
                     partition.with_open_log(|log| partition.report_corrupt_segments(log));
+                    let end = partition.log_end().end;
+                    if image.topic(at.topic_id).is_none_or(|topic| topic.name != name.topic) {
+                        self.keep([at].into_iter(), &image);
+                        self.compare_kept(Some(at.topic_id), &image);
+                    }
                     self.apply_states(&[at].into(), &image);
-                    return Some(partition.log_end().end);
+                    return Some(end);
                 }
                 Err(error) => {
                     let backoff = (2 * reopening.backoff).clamp(MIN_BACKOFF, MAX_BACKOFF);

@@ -156,10 +156,14 @@ impl ReplicaManager {
             let state = image.topic_by_name(&name.topic).and_then(|topic| topic.partition(name.partition));
             state.is_some_and(|state| state.has_replica(self.inner.core.me()))
         };
+        let corrupt = self.inner.corrupt.lock();
+        let unreadable = corrupt.values().filter(|replica| replica.reopening().is_some());
+        let unreadable = Vec::from_iter(unreadable.map(|replica| replica.name.clone()));
+        drop(corrupt);
         for directory in self.inner.directories.iter() {
             let mut unopened = directory.unopened.lock();
             let count = unopened.len();
-            unopened.retain(|name, _| is_assigned(name));
+            unopened.retain(|name, _| is_assigned(name) || unreadable.contains(name));
             directory.needs_full_checkpoint.fetch_or(unopened.len() < count, Ordering::AcqRel);
         }
     }

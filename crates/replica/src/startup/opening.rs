@@ -232,7 +232,8 @@ impl Opening<'_> {
                 OpenFailure::Corrupt
             }
         };
-        let corrupt = CorruptReplica { directory: Arc::clone(self.directory), path: found.path.clone(), cause };
+        let directory = Arc::clone(self.directory);
+        let corrupt = CorruptReplica { directory, path: found.path.clone(), name: found.name.clone(), cause };
         Some(OpenedReplica::Corrupt(found.at, corrupt))
     }
 }

@@ -11,6 +11,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::cluster::AT;
+use super::deleted_topics::{delete, directories, undelete};
 use super::moving_directories::broker::{A, B, Broker};
 use super::paused_disk::{boot, send, start};
 
@@ -118,6 +119,52 @@ fn only_the_operator_gives_up_a_lasting_read_error() {
     assert!(manager.partition(AT).is_none());
     assert_eq!(manager.give_up_unreadable(AT, &(0..Offset::MAX)), Some(7..Offset::MAX));
     assert!(send(&mut broker));
+}
+
+#[test]
+fn a_read_error_during_deletes_and_undeletes_loses_no_record() {
+    for seed in 0..40 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut broker = written("flushed", 6);
+        broker.replicas.manager().delete_records(AT, 1).unwrap();
+        broker.settle();
+        let set_bad = |broker: &Broker, end| {
+            for name in directories(broker) {
+                set_unreadable(broker, files(broker, &format!("/a/{name}"), ".log").pop().as_slice(), end);
+            }
+        };
+        for _ in 0..12 {
+            let name = ["orders", "renamed"][random.random_range(0..2)];
+            match random.random_range(0..5) {
+                0 => set_bad(&broker, if random.random_bool(0.7) { 4096 } else { 0 }),
+                1 => retry(&mut broker),
+                2 => {
+                    broker.fs.kill();
+                    boot(&mut broker);
+                }
+                _ if broker.image.topic(AT.topic_id).is_some() => broker.change(|image| delete(image, AT.topic_id)),
+                _ => broker.change(|image| undelete(image, name)),
+            }
+            assert_eq!(broker.replicas.manager().lost_replicas(), [], "seed {seed}");
+        }
+        if broker.image.topic(AT.topic_id).is_none() {
+            broker.change(|image| undelete(image, "orders"));
+        }
+        set_bad(&broker, 0);
+        retry(&mut broker);
+        assert!(send(&mut broker), "seed {seed}");
+        assert_eq!(broker.values(), broker.acked[1..], "seed {seed}");
+    }
+}
+
+#[test]
+fn an_unreadable_replica_is_removed_when_its_deleted_topic_expires() {
+    let mut broker = with_unreadable_end(&[1]);
+    broker.change(|image| delete(image, AT.topic_id));
+    assert!(directories(&broker).contains(&"orders-0".to_owned()));
+    broker.change(|image| drop(image.deleted_topics.remove(&AT.topic_id)));
+    assert!(!directories(&broker).contains(&"orders-0".to_owned()));
+    assert_eq!(broker.replicas.manager().next_reopening(), None);
 }
 
 #[test]
