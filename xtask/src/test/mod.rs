@@ -28,6 +28,9 @@ pub struct Arguments {
     /// Run the tests that are too slow for CI
     #[arg(long)]
     long: bool,
+    /// Run the tests that CI needs besides those in this output of `RUST_TEST_NOCAPTURE=1 cargo test 2>&1`
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["rest", "long"])]
+    after: Option<std::path::PathBuf>,
     /// A folder of crates/, or tests, or xtask
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
@@ -38,7 +41,7 @@ pub struct Arguments {
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(Arguments { filters, rest, long, package, stress }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { filters, rest, long, after, package, stress }: &Arguments) -> Result<(), String> {
     let tier = match (rest, long) {
         (true, _) => Tier::Rest,
         (_, true) => Tier::Long,
@@ -54,7 +57,14 @@ pub fn run(Arguments { filters, rest, long, package, stress }: &Arguments) -> Re
         return Err(format!("no test has {part:?} in its name\n{SEE_HELP}"));
     }
     tests.retain(|test| filters.is_empty() || filters.iter().any(|part| test.name.contains(part)));
-    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == tier);
+    if let Some(path) = after {
+        let output = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let output = String::from_utf8_lossy(&output);
+        let passed = verdict::passed_programs(&output);
+        tests.retain(|test| !test.reason.is_empty() || !passed.iter().any(|path| test.program.ends_with(path)));
+    }
+    let is_chosen = |test: &Test| test.tier == tier || (after.is_some() && test.tier == Tier::Rest);
+    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(is_chosen);
     if chosen.is_empty() {
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }

@@ -22,8 +22,9 @@ use crate::root::target;
 
 /// How many tests run at a time per core. Tests with clusters wait about half of the time.
 const TESTS_PER_CORE: usize = 2;
-/// Emulated nodes miss their heartbeats if other tests run beside them.
-const RUNS_ALONE: &str = "tests/platforms::the_demo_loses_nothing_on_arm64_linux";
+/// The nodes of these tests miss their heartbeats beside other tests. They are emulated, or run in Docker's cgroup,
+/// which the scheduler may give only as much CPU time as one thread of another test.
+const RUN_ALONE: [&str; 2] = ["tests/platforms::the_demo_loses_nothing_on_arm64_linux", "tests/docker::compose_"];
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A test that has ended.
@@ -91,14 +92,15 @@ impl Pool {
     /// Runs the tests, and reports each as it ends. If `ended` breaks, the other tests are killed.
     pub fn run(&mut self, mut tests: Vec<Test>, mut ended: impl FnMut(Run) -> ControlFlow<()>) -> Result<(), String> {
         // The longest tests start first (`pop` takes from the end), so that no core is idle while
-        // the last one runs.
-        tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
+        // the last one runs. The tiers stay apart, because JVMs and browsers slow other tests down.
+        let duration = |test: &Test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test));
+        tests.sort_by_key(|test| (runs_alone(test), test.tier == Tier::Rest, duration(test)));
         let mut running: Vec<Running> = Vec::new();
         let mut cpu = cpu_of_ended_children().map_err(|error| error.to_string())?;
         while !tests.is_empty() || !running.is_empty() {
             while running.len() < self.at_once
-                && running.iter().all(|other| other.test.name != RUNS_ALONE)
-                && let Some(test) = tests.pop_if(|test| test.name != RUNS_ALONE || running.is_empty())
+                && running.iter().all(|other| !runs_alone(&other.test))
+                && let Some(test) = tests.pop_if(|test| !runs_alone(test) || running.is_empty())
             {
                 let name = test.name.clone();
                 running.push(self.start(test).map_err(|error| format!("{name} cannot be started: {error}"))?);
@@ -135,6 +137,10 @@ impl Pool {
         let timeout = self.timeout.unwrap_or_else(|| timeout_of(test.tier));
         Ok(Running { test, child, began: Instant::now(), timeout, log, temporary })
     }
+}
+
+fn runs_alone(test: &Test) -> bool {
+    RUN_ALONE.iter().any(|start| test.name.starts_with(start))
 }
 
 /// The time after which a test counts as hung.
