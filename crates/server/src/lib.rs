@@ -12,6 +12,7 @@ mod directories;
 #[cfg(test)]
 mod directories_tests;
 mod health_endpoint;
+mod heap;
 mod initial_controllers;
 mod kafka_clients;
 mod links;

@@ -1,4 +1,4 @@
-//! The limits of the machine, which each operating system reports differently.
+//! The limits of the machine and the state of the allocator, which each operating system reports differently.
 
 #[cfg(target_os = "linux")]
 pub(crate) use linux::{max_open_files, memory_bytes};
@@ -58,7 +58,7 @@ mod linux {
         group.ancestors().filter_map(limit_of).min()
     }
 
-    fn kib_of(meminfo: &str, name: &str) -> Option<u64> {
+    pub(super) fn kib_of(meminfo: &str, name: &str) -> Option<u64> {
         meminfo.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse().ok())
     }
 
@@ -66,6 +66,30 @@ mod linux {
     pub(crate) fn max_open_files(limit: Rlimit) -> Option<u64> {
         limit.maximum
     }
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+pub(crate) mod allocator {
+    pub(crate) fn resident_heap_bytes() -> Option<usize> {
+        let status = std::fs::read_to_string("/proc/self/status").ok()?;
+        usize::try_from(super::linux::kib_of(&status, "RssAnon:")? * 1024).ok()
+    }
+
+    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
+    pub(crate) fn release_free_pages() {
+        // SAFETY: the call takes no pointers, and locks each arena while it works on it.
+        unsafe { libc::malloc_trim(0) };
+    }
+}
+
+/// Other allocators release free pages automatically.
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+pub(crate) mod allocator {
+    pub(crate) fn resident_heap_bytes() -> Option<usize> {
+        None
+    }
+
+    pub(crate) fn release_free_pages() {}
 }
 
 #[cfg(any(test, not(target_os = "linux")))]

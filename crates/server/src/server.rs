@@ -90,6 +90,7 @@ impl Server {
         let security = NodeSecurity::load(&config)?;
         let mut directories = prepare_directories(&config)?;
         remember_binding(&config);
+        crate::heap::start_trimming();
         let controller = start_controller(&config, &security, &directories, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {

@@ -32,8 +32,9 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
     let application = Application::start(broker.cluster.access(), 0);
     let began = Instant::now();
     let report = |step: &str, broker: &Broker, copied: usize| {
-        let resident = broker.metric("process_resident_memory_bytes ") / MIB;
-        println!("{:.0?}, after {step}: {resident} MiB resident, {copied} transactions", began.elapsed());
+        let heap = heap_bytes(broker);
+        println!("{:.0?}, after {step}: {} MiB of heap, {copied} transactions", began.elapsed(), heap / MIB);
+        assert!(heap <= LIMIT / 5 * 4, "the heap leaves too little for code, inodes and the page cache");
     };
     // The budgets share their memory, so each flood fills what deleted topics have left. Offsets come before groups,
     // because their commits create groups too.
@@ -78,4 +79,11 @@ fn slow_consumers(broker: &Broker) {
         assert!(tick < 6_000, "a consumer does not advance");
         std::thread::sleep((began + tick * TICK).saturating_duration_since(Instant::now()));
     }
+}
+
+fn heap_bytes(broker: &Broker) -> usize {
+    let id = broker.cluster.nodes[0].process_id().expect("the node runs");
+    let status = std::fs::read_to_string(format!("/proc/{id}/status")).expect("the node has a status");
+    let kib = status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.split_whitespace().next()?.parse().ok());
+    kib.map(|kib: usize| kib << 10).expect("the status has the size")
 }

@@ -1,0 +1,57 @@
+//! Returns freed memory to the kernel when the node nears its memory limit.
+//!
+//! glibc keeps freed memory in the arena of the thread that allocated it, where other threads cannot reuse it. The
+//! budgets count only live state, so each kind of state could otherwise stay at its own peak, such as deleted replicas
+//! beside the offsets that took their part of the pool.
+
+use std::sync::Once;
+use std::time::Duration;
+
+use crate::memory::memory_limit;
+use crate::platform::allocator::{release_free_pages, resident_heap_bytes};
+
+const INTERVAL: Duration = Duration::from_secs(2);
+const INTERVAL_UNDER_PRESSURE: Duration = Duration::from_millis(100);
+
+/// Starts one thread for the process, if its allocator needs that.
+pub(crate) fn start_trimming() {
+    static STARTED: Once = Once::new();
+    STARTED.call_once(|| {
+        let Some(limit) = memory_limit().filter(|_| resident_heap_bytes().is_some()) else { return };
+        if let Err(error) = std::thread::Builder::new().name("heap-trimmer".to_owned()).spawn(move || run(limit)) {
+            tracing::warn!("freed memory is not returned to the kernel, because a thread cannot start: {error}");
+        }
+    });
+}
+
+fn run(limit: usize) {
+    let mut lowest = 0;
+    loop {
+        // The size is unknown while the process is out of file descriptors.
+        let resident = resident_heap_bytes().unwrap_or(lowest);
+        lowest = lowest.min(resident);
+        if needs_trim(resident, lowest, limit) {
+            release_free_pages();
+            lowest = resident_heap_bytes().unwrap_or(resident);
+        }
+        let pause = if resident > limit / 3 { INTERVAL_UNDER_PRESSURE } else { INTERVAL };
+        std::thread::sleep(pause); // tidy: the thread has no other work
+    }
+}
+
+/// `lowest` is the smallest size since the last trim. A trim locks the arenas, so it is repeated only after growth.
+fn needs_trim(resident: usize, lowest: usize, limit: usize) -> bool {
+    resident > (limit / 2).max(lowest + limit / 32)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_heap_that_has_grown_is_trimmed() {
+        for (resident, lowest, expected) in [(128, 0, false), (129, 0, true), (208, 200, false), (209, 200, true)] {
+            assert_eq!(needs_trim(resident, lowest, 256), expected, "{resident} {lowest}");
+        }
+    }
+}
