@@ -22,13 +22,17 @@ pub struct KeySample {
     keys: BTreeSet<(i32, Bytes)>,
     partition_count: i32,
     evident_hash: Option<KeyHash>,
+    may_have_grown: bool,
 }
 
 impl KeySample {
     /// Ignores empty keys, which librdkafka spreads at random.
     pub fn of(keys: impl Iterator<Item = (i32, Bytes)>, partition_count: i32) -> KeySample {
         let keys = BTreeSet::from_iter(keys.filter(|(_, key)| !key.is_empty()));
-        let sample = KeySample { keys, partition_count, evident_hash: None };
+        let may_have_grown = keys.iter().all(|(index, key)| {
+            (index.saturating_add(1)..=partition_count).any(|count| KeyHash::Murmur2.partition(key, count) == *index)
+        });
+        let sample = KeySample { keys, partition_count, evident_hash: None, may_have_grown };
         let best = KeyHash::ALL.into_iter().min_by_key(|hash| sample.misses(*hash));
         KeySample { evident_hash: best.filter(|hash| sample.is_evident(*hash)), ..sample }
     }
@@ -54,6 +58,12 @@ impl KeySample {
     /// The hash that fits nearly all keys, and too many for chance. Java's in a tie.
     pub fn evident_hash(&self) -> Option<KeyHash> {
         self.evident_hash
+    }
+
+    /// Whether Java's hash may have placed all keys before partitions were added. A key that fits another hash is then
+    /// no evidence.
+    pub fn may_have_grown(&self) -> bool {
+        self.may_have_grown
     }
 
     /// The evident hash, or else one that leads to a partition that has this key. It says nothing about other keys.
@@ -117,6 +127,15 @@ mod tests {
             let sample = KeySample::of([((value % 997) as i32, key.into()), (0, "by hand".into())].into_iter(), 997);
             assert_eq!((sample.hash_for(&key.into()), sample.misses(hash)), (Some(hash), 1));
             assert_eq!(sample.hash_for(&"another".into()), None);
+        }
+    }
+
+    #[test]
+    fn added_partitions_are_told_from_another_hash() {
+        for (before, after) in [(1, 2), (3, 5), (6, 12)] {
+            let keys = written(KeyHash::Murmur2, 20, before).chain(written(KeyHash::Murmur2, 5, after));
+            assert!(KeySample::of(keys, after).may_have_grown());
+            assert!(!KeySample::of(written(KeyHash::Crc32, 20, after), after).may_have_grown());
         }
     }
 

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::{self, BufRead, Read};
+use std::sync::Once;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -11,6 +12,7 @@ use serde::de::IgnoredAny;
 use super::input::Input;
 use super::reader::Reader;
 use crate::console_producer::Lines;
+use crate::output::complain;
 use crate::short::record_line::is_record_line;
 
 /// An object that has not ended by then is taken for a mistake.
@@ -123,7 +125,14 @@ fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
     } else if input.has_extension(&["json"]) && first.starts_with('[') && second.is_none() {
         return Err(format!("this is a JSON array; {ARRAY_REMEDY}"));
     } else if is_record_line(first) {
-        return Err("this is the output of `consume --json`; add --records to copy the records, or --lines".to_owned());
+        let why = "this is the output of `consume --json`; add --records to copy the records, or --lines";
+        if !input.is_standard_input() {
+            return Err(why.to_owned());
+        }
+        // Scripts for 0.3.0 may archive such lines, which arrive whole. A redirected file is read twice.
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| complain!("WARN each whole line becomes a value: {why}"));
+        return Ok(());
     } else if !first.starts_with(['{', '[']) && lines.windows(2).any(opens) && ends_with_json(input, head) {
         "the input has other text above indented JSON; remove that text, or"
     } else if first.starts_with(['{', '['])

@@ -101,7 +101,7 @@ impl<'a> Placement<'a> {
         let partition = match &record.key {
             _ if self.arguments.keep_partitions => return Ok(record.partition),
             _ if self.arguments.partition.is_some() || self.has_class => return Ok(self.arguments.partition),
-            Some(key) if count > 1 => match self.hash_for(key, count).await? {
+            Some(key) if count > 1 => match self.hash_for(key, record.value.is_none(), count).await? {
                 // librdkafka does not hash an empty key.
                 KeyHash::Crc32 if key.is_empty() && like_original.is_some() => like_original,
                 hash => Some(hash.partition(key, count)),
@@ -135,11 +135,16 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    async fn hash_for(&mut self, key: &Bytes, count: i32) -> Result<KeyHash, Failure> {
+    async fn hash_for(&mut self, key: &Bytes, is_tombstone: bool, count: i32) -> Result<KeyHash, Failure> {
         if self.hash.is_none() && self.sample.is_none() {
             self.sample = Some(self.read_sample(key, count).await?);
         }
-        Ok(self.hash.or_else(|| self.sample.as_ref()?.hash_for(key)).unwrap_or(self.fallback))
+        // Added partitions move a key's new values, as with any producer. A tombstone is useful only beside the old ones.
+        let sampled = self.sample.as_ref().and_then(|sample| match sample.may_have_grown() && !is_tombstone {
+            true => sample.evident_hash(),
+            false => sample.hash_for(key),
+        });
+        Ok(self.hash.or(sampled).unwrap_or(self.fallback))
     }
 
     /// Also says which hash follows from it, unless that is Java's without a doubt.

@@ -92,7 +92,6 @@ fn ambiguous_files_get_a_message() {
         ("", "// order\n{\n 'a': 1\n}", "other text above"),
         ("", "{a: 1,\n b: 2}", "looks like indented JSON"),
         ("", "<?xml version='1.0'?>\n<a/>", "XML"),
-        ("", "{'topic':'t','offset':0,'key_encoding':'null','value_encoding':'null'}", "--records"),
         ("", "<!-- order -->\n<a>\n  <b/>\n</a>", "XML"),
         ("", "<a\n  id='1'>\n  <b/>\n</a>", "XML"),
         ("", "<a>\n  text\n</a>", "XML"),
