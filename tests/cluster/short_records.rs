@@ -45,6 +45,10 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
     // crc32 happens to put the first key where it was placed by hand.
     let by_chance = r#"echo x | raftsman produce strict -k test -p 4; echo v | raftsman produce strict -k a
         raftsman consume strict | awk '{print $4, "in", $1}'"#;
+    // Another hash happens to lead to the key's old partition.
+    let grown = r#"raftsman topics create grown -p 3; echo old | raftsman produce grown -k k12
+        raftsman topics alter grown -p 5; echo new | raftsman produce grown -k k12
+        raftsman consume grown | awk '{print $5, "in", $1}'"#;
     let tombstones = "seq 1 30 | sed 's/$/:v/' | raftsman produce keyed --key-separator : --partitioner crc32
         seq 1 30 | sed 's/$/:X/' | raftsman produce keyed --key-separator : --null-marker X
         raftsman consume keyed --json | raftsman produce keyed-copy --records
@@ -67,6 +71,9 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
             ("printf 'a\\n%0200d\\n' 0 > big; raftsman produce strict -k a big", 1, "big: line 2: the record takes"),
             ("raftsman produce strict a.json", 1, "a.json: line 1: the record has no key"),
             (by_chance, 0, "a in 4\n"),
+            (grown, 0, "old in 0\nnew in 4\n"),
+            ("raftsman consume grown --json | tee lines | raftsman produce ids", 0, "add --records"),
+            ("raftsman produce ids lines", 1, "add --records"),
             ("raftsman consume keyed --json | raftsman produce ids --records", 0, "--keep-partitions"),
             ("raftsman groups reset g --topic orders --to 3", 1, "offset 3 is beyond every partition"),
             ("raftsman groups reset g --topic orders --to 1700000000 --json", 0, r#""new_offset":0"#),
@@ -130,6 +137,42 @@ fn the_acls_of_a_producer_or_consumer_suffice() {
             (register, 0, ""),
             ("echo 7 | raftsman produce orders -k a --command-config writer", 0, "with schema 1"),
             ("raftsman consume orders --from -1 --json --command-config reader", 0, r#"7,"value_encoding":"schema""#),
+        ],
+    );
+}
+
+#[test]
+fn a_queue_is_created_redriven_and_deleted() {
+    let cluster = start("--topic plain:1");
+    let work = |flags: &str| {
+        format!("raftsman kafka-console-share-consumer --topic jobs --group jobs --timeout-ms 60000 {flags}")
+    };
+    let create = "raftsman queues create jobs -p 1 --max-delay 1d --job-timeout 1h";
+    check(
+        &cluster,
+        &[
+            ("raftsman queues create jobs --job-timeout 2h", 1, "--job-timeout: "),
+            ("raftsman queues describe jobs", 1, "there is no queue jobs"),
+            ("echo a | raftsman produce plain --delay 1m", 1, "delivers all records immediately"),
+            ("echo a | raftsman produce plain; raftsman queues create plain", 1, "--use-existing-topic"),
+            (create, 0, "Created queue jobs."),
+            (create, 1, "already exists"),
+            ("echo never | raftsman produce jobs --delay 2d", 1, "allows a delay of at most"),
+            ("echo later | raftsman produce jobs --delay 2h; seq 3 | raftsman produce jobs -H a=b", 0, ""),
+            ("raftsman queues list --json", 0, r#""unfinished":4"#),
+            (&work("--max-messages 3 --reject"), 0, "1\n2\n3\n"),
+            ("raftsman consume dlq.jobs --follow -n 3 --json > letters", 0, ""),
+            ("tail -1 letters | raftsman produce dlq.jobs --records", 0, ""),
+            ("raftsman queues redrive jobs --dry-run", 0, "Would redrive 3 jobs"),
+            ("raftsman queues redrive jobs -n 1", 0, "Redrove 1 job"),
+            ("raftsman queues redrive jobs", 0, "Redrove 2 jobs"),
+            ("raftsman queues redrive jobs", 0, "Redrove 0 jobs"),
+            ("raftsman queues describe jobs --json", 0, r#""dead_letters":0"#),
+            (&work("--max-messages 3 --formatter-property print.headers=true"), 0, "a:b\t1\na:b\t2\na:b\t3\n"),
+            ("raftsman groups reset audit --topic jobs --to start", 0, ""),
+            ("raftsman queues delete jobs", 0, "Topic jobs is kept, because group audit uses it"),
+            ("raftsman topics describe dlq.jobs", 1, "there is no topic"),
+            ("raftsman queues describe jobs", 1, "there is no queue jobs"),
         ],
     );
 }

@@ -49,6 +49,9 @@ pub enum Command {
     /// Show the lag of consumer, share and streams groups; reset or delete them.
     #[command(alias = "group")]
     Groups(short::groups::Arguments),
+    /// Create and inspect job queues, and retry their failed jobs.
+    #[command(alias = "queue")]
+    Queues(short::queues::Arguments),
     /// Save and select the addresses and credentials of clusters.
     #[command(alias = "profiles")]
     Profile(profiles::Arguments),

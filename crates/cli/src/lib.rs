@@ -92,6 +92,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Topics(command) => topics::run(&command),
         Command::Produce(command) => short::produce::run(&command),
         Command::Consume(command) => short::consume::run(&command),
+        Command::Queues(command) => short::queues::run(&command),
         Command::Groups(command) => short::groups::run(&command),
         Command::Profile(command) => profiles::run(&command),
         Command::Quorum(command) => quorum::run(&command),

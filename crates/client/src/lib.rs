@@ -15,6 +15,7 @@ mod client;
 mod connection;
 mod consumer;
 mod coordinator;
+pub mod dead_letter;
 mod error;
 mod group;
 pub mod group_lag;

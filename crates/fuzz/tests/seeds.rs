@@ -84,6 +84,8 @@ tests![
     #[ignore = "slow"]
     schema,
     proxy_body,
+    #[ignore = "slow"]
+    produce_input,
     readable,
     jks_store,
     #[ignore = "slow"]

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_types::TopicPartition;
+use raftsman_types::{ErrorCode, TopicPartition};
 
 pub use read::{Piece, Read, Status, read_piece, statuses};
 
@@ -176,6 +176,29 @@ impl Cursor {
         let max_bytes = i32::try_from(bytes).unwrap_or(i32::MAX);
         ReadRequest { from, max_bytes, max_wait: Duration::ZERO, read_committed: options.read_committed }
     }
+}
+
+/// The record at this offset, unless it was deleted or compacted, or is a transaction marker.
+///
+/// # Errors
+/// As for [`read_piece`].
+pub async fn read_record(
+    read: &impl Read,
+    at: &TopicPartition,
+    offset: i64,
+) -> Result<Option<(ConsumerRecord, Status)>, ClientError> {
+    // Of the batches, only the one with the record is read. Most records are committed.
+    for read_committed in [true, false] {
+        let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
+        let records = match read_piece(read, at, request, ScanOptions::default().max_loading).await {
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
+            piece => piece?.records,
+        };
+        if let Some(found) = records.into_iter().find(|(record, _)| record.offset == offset) {
+            return Ok(Some(found));
+        }
+    }
+    Ok(None)
 }
 
 fn size(record: &ConsumerRecord) -> i64 {

@@ -17,6 +17,7 @@ mod mapping_rules;
 mod message;
 mod message_set;
 mod metadata_store;
+mod produce_input;
 mod producer_snapshot;
 mod properties;
 mod proxy_body;
@@ -63,6 +64,7 @@ targets![
     kafka_metadata,
     schema,
     proxy_body,
+    produce_input,
     readable,
     jks_store,
     mapping_rules,

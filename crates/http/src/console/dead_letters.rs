@@ -1,17 +1,15 @@
 //! Resends a dead letter to the partition in which it failed.
 
 use axum::extract::State;
-use raftsman_client::{ConsumerRecord, ProducerRecord};
+use raftsman_client::ConsumerRecord;
+use raftsman_client::dead_letter::Origin;
 use raftsman_metadata::{Operation, Resource};
 
 use super::query::Query;
-use super::records::{self, Origin, Place, Status};
+use super::records::{self, Place, Status};
 use super::response::{Failure, HandlerResult};
 use super::user::ConsoleUser;
 use super::{Shared, produce};
-
-/// How far a producer's clock may be ahead of the brokers'. A newer record may belong to a recreated topic.
-const MAX_CLOCK_SKEW_MS: i64 = 1_000;
 
 pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (mut record, status) = records::find(&console, &user, &Place::of(&query)?).await?;
@@ -24,11 +22,7 @@ pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, que
     if origin.is_reference {
         record = failed_record(&console, &user, &origin, record.timestamp_ms).await?;
     }
-    let ConsumerRecord { key, value, mut headers, .. } = record;
-    headers.retain(|(name, _)| !origin.is_added(name));
-    let partition = Some(origin.partition);
-    let record = ProducerRecord { topic: origin.topic.into(), partition, timestamp_ms: None, key, value, headers };
-    produce::send(user.client, record).await
+    produce::send(user.client, origin.retry(record)).await
 }
 
 /// Reads the record that a dead letter refers to. The dead letter itself would be a tombstone.
@@ -43,7 +37,7 @@ async fn failed_record(
         origin.offset.ok_or_else(|| Failure::bad_request("the dead letter has no value and names no offset"))?;
     let place = Place { topic: origin.topic.clone(), partition: origin.partition, offset };
     let (record, status) = records::find(console, user, &place).await?;
-    if status != Status::Committed || record.timestamp_ms > failed_ms.saturating_add(MAX_CLOCK_SKEW_MS) {
+    if !Origin::may_have_failed(&record, status, failed_ms) {
         return Err(Failure::bad_request(format!(
             "record {}:{offset} of {} is uncommitted or newer than its dead letter: check it and resend it from there",
             place.partition, place.topic

@@ -22,7 +22,8 @@ pub fn relative_time_ms(text: &str, now_ms: i64) -> Option<i64> {
     }
 }
 
-fn age_ms(text: &str) -> Option<i64> {
+/// Reads a duration such as `1h30m`.
+pub fn age_ms(text: &str) -> Option<i64> {
     let (mut rest, mut sum) = (text.trim(), 0.0);
     loop {
         let (number, after) = rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);

@@ -197,16 +197,21 @@ pub(super) async fn list(client: &Client, check: StallCheck, format: Format) -> 
     };
     format.rows(&["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG"], &Vec::from_iter(listings.iter().map(row)));
     survey.conclude()?;
-    // Brokers list only the groups that they coordinate.
-    let topics = client.describe_topics(Some(&["__consumer_offsets"])).await?.topics;
-    if topics.values().flat_map(|topic| &topic.partitions).any(|partition| partition.leader.is_none()) {
-        let why = "groups may be missing, because a partition of __consumer_offsets is offline; see `raftsman health`";
-        return Err(Failure::Message(why.to_owned()));
-    }
+    check_all_listed(client).await?;
     match survey.completeness {
         // The list of groups is complete without their lag.
         Err(failure) if !check.check_stalls => complain!("WARN {failure}"),
         completeness => completeness?,
+    }
+    Ok(())
+}
+
+/// Brokers list only the groups that they coordinate.
+pub(super) async fn check_all_listed(client: &Client) -> Result<(), Failure> {
+    let topics = client.describe_topics(Some(&["__consumer_offsets"])).await?.topics;
+    if topics.values().flat_map(|topic| &topic.partitions).any(|partition| partition.leader.is_none()) {
+        let why = "groups may be missing, because a partition of __consumer_offsets is offline; see `raftsman health`";
+        return Err(Failure::Message(why.to_owned()));
     }
     Ok(())
 }
@@ -259,14 +264,6 @@ fn description(group: &Group, lags: &GroupLags) -> Value {
             "client_ids": clients,
         })
     });
-    let member = |it: &GroupMember| {
-        json!({
-            "member_id": it.member_id,
-            "client_id": it.client_id,
-            "host": it.host,
-            "partition_count": it.assignment.len(),
-        })
-    };
     json!({
         "group": group.described.group_id,
         "type": group.kind.name(),
@@ -280,12 +277,21 @@ fn description(group: &Group, lags: &GroupLags) -> Value {
 }
 
 /// The records that a share group cannot receive yet.
-fn waiting(at: &TopicPartition, records: Option<WaitingRecords>) -> Value {
+pub(super) fn waiting(at: &TopicPartition, records: Option<WaitingRecords>) -> Value {
     json!({
         "topic": &*at.topic,
         "partition": at.partition,
         "backoff": records.map(|it| it.backoff),
         "delayed": records.map(|it| it.delayed),
         "blocked": records.map(|it| it.blocked),
+    })
+}
+
+pub(super) fn member(it: &GroupMember) -> Value {
+    json!({
+        "member_id": it.member_id,
+        "client_id": it.client_id,
+        "host": it.host,
+        "partition_count": it.assignment.len(),
     })
 }

@@ -7,6 +7,7 @@ mod json_numbers;
 mod position;
 pub mod produce;
 mod progress;
+pub mod queues;
 pub mod record;
 pub mod record_line;
 mod reset;

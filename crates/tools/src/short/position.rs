@@ -1,9 +1,9 @@
-//! Positions in a log, as `--from`, `--until` and `--to` take them.
+//! Positions in a log, as `--from`, `--until` and `--to` take them, and times and durations.
 
 use std::time::SystemTime;
 
 use raftsman_client::{Adjustment, Client, OffsetAt, OffsetPlan, Offsets, ResetTo};
-use raftsman_schemas::readable::{relative_time_ms, timestamp_text, unix_time_ms};
+use raftsman_schemas::readable::{age_ms, relative_time_ms, timestamp_text, unix_time_ms};
 use raftsman_types::{TopicPartition, WallTime};
 
 use crate::failure::Failure;
@@ -26,6 +26,18 @@ pub fn position(text: &str) -> Result<ResetTo, &'static str> {
     )
 }
 
+pub fn time_ms(text: &str) -> Result<i64, &'static str> {
+    let text = text.trim().to_ascii_lowercase();
+    parse_datetime(text.strip_suffix("utc").unwrap_or(&text))
+        .or_else(|| unix_time_ms(text.strip_prefix('@').unwrap_or(&text)))
+        .ok_or("expected a time such as 2025-05-17T08:30+02:00 or @1747463400")
+}
+
+pub fn duration_ms(text: &str) -> Result<i64, &'static str> {
+    let duration = if text.trim() == "0" { Some(0) } else { age_ms(&text.to_ascii_lowercase()) };
+    duration.ok_or("expected a duration with a unit, such as 500ms, 30s, 5m, 1h30m or 7d")
+}
+
 fn parse(text: &str, now_ms: i64) -> Option<ResetTo> {
     let text = text.trim().to_ascii_lowercase().replace('\u{2212}', "-");
     let at = match (text.as_str(), text.parse()) {
@@ -34,9 +46,7 @@ fn parse(text: &str, now_ms: i64) -> Option<ResetTo> {
         (_, Ok(count)) if text.starts_with(['-', '+']) => return Some(ResetTo::Shift(count)),
         (_, Ok(offset)) => return Some(ResetTo::Offset(offset)),
         _ => {
-            let time = parse_datetime(text.strip_suffix("utc").unwrap_or(&text))
-                .or_else(|| unix_time_ms(text.strip_prefix('@').unwrap_or(&text)))
-                .or_else(|| relative_time_ms(&text, now_ms))?;
+            let time = time_ms(&text).ok().or_else(|| relative_time_ms(&text, now_ms))?;
             // In ListOffsets, negative times have other meanings.
             OffsetAt::Time(time.max(0))
         }

@@ -1,16 +1,13 @@
 //! One record, by its offset.
 
-use std::time::Duration;
-
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use raftsman_client::scan::{ScanOptions, Status, read_piece};
-use raftsman_client::{ConsumerRecord, ReadRequest};
+use raftsman_client::ConsumerRecord;
+use raftsman_client::scan::{Status, read_record};
 use raftsman_schemas::registry::wire::Part;
-use raftsman_types::ErrorCode;
 use serde::Deserialize;
 
 use super::content::{Content, Layout, Meaning};
@@ -84,17 +81,8 @@ pub(crate) async fn find(
 ) -> Result<(ConsumerRecord, Status), Failure> {
     let (at, offset) = (partitions(console, &place.topic, Some(place.partition))?.remove(0), place.offset);
     let _turn = Turns::take(&console.turns.searches).await?;
-    // Of the batches, only the one with the record is read. Most records are committed.
-    for read_committed in [true, false] {
-        let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
-        let records = match read_piece(&user.client, &at, request, ScanOptions::default().max_loading).await {
-            Ok(piece) => piece.records,
-            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
-            Err(error) => return Err(error.into()),
-        };
-        if let Some(found) = records.into_iter().find(|(record, _)| record.offset == offset) {
-            return Ok(found);
-        }
+    if let Some(found) = read_record(&user.client, &at, offset).await? {
+        return Ok(found);
     }
     Err(Failure::not_found(format!(
         "there is no record at offset {offset} of {at}: it was deleted or compacted, or it is the marker of a \

@@ -2,13 +2,13 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
+use raftsman_client::dead_letter::Origin;
 use raftsman_client::scan::Status;
 use raftsman_schemas::readable::FieldPath;
 use raftsman_schemas::registry::wire::Part;
 use serde_json::{Value, json};
 
 use super::content::{Content, Encoding, Meaning};
-use super::origin::Origin;
 use crate::console::schemas::summary;
 
 /// How much of a record is sent.

@@ -43,7 +43,6 @@ impl Input {
         paths.into_iter().map(input).collect()
     }
 
-    #[cfg(test)]
     pub fn loaded(bytes: &[u8]) -> Input {
         Input { path: None, content: Content::Loaded(Bytes::copy_from_slice(bytes)) }
     }

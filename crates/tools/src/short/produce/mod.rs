@@ -9,6 +9,7 @@ mod limits;
 mod lines;
 mod placement;
 mod reader;
+mod schedule;
 mod schemas;
 mod table;
 #[cfg(test)]
@@ -27,6 +28,7 @@ use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
 
+use super::position::now_ms;
 use super::progress::Progress;
 use super::{ClientArguments, find_partitions};
 use crate::console_producer::Sender;
@@ -38,7 +40,9 @@ use crate::signals::EndSignals;
 use input::Input;
 use limits::Limits;
 use placement::{Placement, PlacementArguments};
-use reader::{Draft, Reader};
+use reader::Draft;
+pub use reader::Reader;
+use schedule::Schedule;
 use schemas::Schemas;
 
 /// How long and how far a pipe is read before its first record is sent.
@@ -60,6 +64,7 @@ Examples:
   raftsman produce orders --csv orders.csv --key-field id
   raftsman produce images --whole-file logo.png
   raftsman consume orders --json | raftsman produce orders-copy --records
+  echo reminder | raftsman produce emails --delay 2h
   raftsman produce prices --key-separator : < prices.txt
   echo NULL | raftsman produce prices -k apple --null-marker NULL"#
 )]
@@ -78,6 +83,8 @@ pub struct Arguments {
     reader: Reader,
     #[command(flatten)]
     placement: PlacementArguments,
+    #[command(flatten)]
+    schedule: Schedule,
     #[command(flatten)]
     client: ClientArguments,
 }
@@ -122,6 +129,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             schemas.look_up().await?;
         }
         let limits = limits(arguments, &inputs, &client, &options).await?;
+        let schedule = arguments.schedule.for_topic(&client, topic).await?;
         let reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
         let is_typed = inputs.iter().any(Input::is_standard_input) && stdin().is_terminal();
         if is_typed {
@@ -136,6 +144,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             reader,
             schemas,
             limits,
+            schedule,
             placement: Placement::new(&arguments.placement, topic, partitions, &client, has_class),
             progress: Progress::new(!is_typed),
             aborted: 0,
@@ -173,6 +182,7 @@ struct Run<'a> {
     reader: Reader,
     schemas: Schemas<'a>,
     limits: Limits,
+    schedule: Schedule,
     placement: Placement<'a>,
     progress: Progress,
     /// The lines that were skipped because they are marked as aborted.
@@ -227,6 +237,7 @@ impl Run<'_> {
             }
             let mut record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
             record.partition = self.placement.partition(&record).await?;
+            record.timestamp_ms = self.schedule.timestamp_ms(now_ms()).or(record.timestamp_ms);
             sender.send(record).await?;
             self.progress.show(|| format!("Sent {}{of_total} records", sender.sent()));
         }

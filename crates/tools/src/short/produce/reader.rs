@@ -139,6 +139,16 @@ impl Reader {
         read.map_err(|why| place(None).failure(why))
     }
 
+    /// The records in the content of a file, for the fuzzer.
+    pub fn read_bytes(&self, bytes: &[u8]) -> Result<Vec<ProducerRecord>, Failure> {
+        let mut records = Vec::new();
+        self.read(&Input::loaded(bytes), &mut |draft| {
+            records.push(draft.record);
+            Ok(())
+        })?;
+        Ok(records)
+    }
+
     fn splitter(&self) -> Result<LineReader, Failure> {
         let mut properties = Properties::default();
         properties.set("parse.key", Some(self.key_separator.is_some()));

@@ -1,7 +1,12 @@
 //! Where a dead letter comes from, according to the headers of the common frameworks.
 
-use raftsman_client::ConsumerRecord;
 use raftsman_types::validate_topic_name;
+
+use crate::scan::Status;
+use crate::{ConsumerRecord, ProducerRecord};
+
+/// How far a producer's clock may be ahead of the brokers'.
+const MAX_CLOCK_SKEW_MS: i64 = 1_000;
 
 struct Convention {
     /// Followed by `topic`, `partition` or `offset`.
@@ -25,10 +30,11 @@ const CONVENTIONS: &[Convention] = &[
     Convention { prefix: "x-original-", others: SPRING_CLOUD, is_spring: true },
 ];
 
-pub(crate) struct Origin {
+pub struct Origin {
     pub topic: String,
     pub partition: i32,
     pub offset: Option<i64>,
+    pub share_group: Option<String>,
     /// Whether the dead letter only refers to the failed record, which is the default for share groups.
     /// Kafka Streams does the same if it no longer has the bytes.
     pub is_reference: bool,
@@ -57,13 +63,30 @@ impl Origin {
             topic: str::from_utf8(header("topic")?).ok().filter(|name| validate_topic_name(name).is_ok())?.to_owned(),
             partition: number("partition")?.try_into().ok().filter(|index| *index >= 0)?,
             offset: number("offset"),
+            share_group: header("group")
+                .filter(|_| convention.prefix == SHARE_GROUPS)
+                .map(|it| String::from_utf8_lossy(it).into()),
             is_reference: record.key.is_none() && record.value.is_none(),
             convention,
         })
     }
 
+    /// Whether the record at the offset in a dead letter can be the failed one. A newer record may belong to a
+    /// recreated topic.
+    pub fn may_have_failed(record: &ConsumerRecord, status: Status, failed_ms: i64) -> bool {
+        status == Status::Committed && record.timestamp_ms <= failed_ms.saturating_add(MAX_CLOCK_SKEW_MS)
+    }
+
+    /// A new copy of the failed record for its original partition.
+    pub fn retry(self, failed: ConsumerRecord) -> ProducerRecord {
+        let ConsumerRecord { key, value, mut headers, .. } = failed;
+        headers.retain(|(name, _)| !self.is_added(name));
+        let partition = Some(self.partition);
+        ProducerRecord { topic: self.topic.into(), partition, timestamp_ms: None, key, value, headers }
+    }
+
     /// Whether the framework has added this header to the failed record.
-    pub fn is_added(&self, header: &str) -> bool {
+    fn is_added(&self, header: &str) -> bool {
         matches!(header.strip_prefix(self.convention.prefix), Some("topic" | "partition" | "offset"))
             || self.convention.others.iter().any(|prefix| header.starts_with(prefix))
     }
@@ -72,12 +95,25 @@ impl Origin {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::console::schemas::sample::record;
+
+    fn record() -> ConsumerRecord {
+        ConsumerRecord {
+            topic: "dlq".into(),
+            partition: 0,
+            offset: 0,
+            leader_epoch: 0,
+            timestamp_ms: 0,
+            is_log_append_time: false,
+            key: None,
+            value: Some("".into()),
+            headers: Vec::new(),
+        }
+    }
 
     #[test]
     fn an_empty_dead_letter_refers_to_its_record() {
         let header = |name: &str| (format!("__streams.errors.{name}"), Some("0".into()));
-        let letter = ConsumerRecord { headers: vec![header("topic"), header("partition")], ..record(None, b"") };
+        let letter = ConsumerRecord { headers: vec![header("topic"), header("partition")], ..record() };
         assert!(!Origin::of(&letter).unwrap().is_reference);
         assert!(Origin::of(&ConsumerRecord { value: None, ..letter }).unwrap().is_reference);
     }
@@ -94,7 +130,7 @@ mod tests {
         ] {
             let headers = headers.split(' ').filter_map(|header| header.split_once('='));
             let headers = headers.map(|(name, value)| (format!("{prefix}{name}"), Some(value.into()))).collect();
-            let origin = Origin::of(&ConsumerRecord { headers, ..record(None, b"") });
+            let origin = Origin::of(&ConsumerRecord { headers, ..record() });
             assert_eq!(origin.as_ref().map(|it| (it.topic.as_str(), it.partition)), expected, "{prefix}");
         }
     }

@@ -1,0 +1,243 @@
+//! `raftsman queues create`. The group's offsets are written last, so an interrupted creation can be repeated.
+
+use clap::Args;
+use raftsman_client::{Client, ConfigChange, NewTopic, ResourceKind};
+use raftsman_settings::{group, node, topic};
+use raftsman_types::{CollectMap, ErrorCode};
+
+use super::queue::{Queue, default_dead_letter_topic, existing_topic, resource};
+use crate::dialog::Format;
+use crate::failure::Failure;
+use crate::kafka::key_value;
+use crate::output::complain;
+use crate::short::position::duration_ms;
+use crate::short::{LogRanges, find_partitions, groups};
+
+const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
+/// Space for the headers that describe the failure.
+const DEAD_LETTER_HEADER_BYTES: i32 = 4_096;
+/// The clients' default for `max.poll.interval.ms`.
+const MAX_POLL_INTERVAL_MS: i64 = 300_000;
+
+#[derive(Debug, Args)]
+pub struct Create {
+    queue: String,
+    /// How often a job is tried before it becomes a dead letter. Brokers allow 2 to 10 by default.
+    #[arg(long, value_name = "COUNT", default_value_t = 5)]
+    attempts: u16,
+    /// The wait before the second attempt. It doubles with each further attempt.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms, default_value = "10s")]
+    backoff: i64,
+    /// The longest wait between attempts. By default, the doubling ends at 5m.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms)]
+    max_backoff: Option<i64>,
+    /// How long a worker has for the jobs of one poll, before they are retried. Brokers allow 15s to 1h by default.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms, default_value = "30s")]
+    job_timeout: i64,
+    /// Run the jobs of each key one after another, in order.
+    #[arg(long)]
+    key_order: bool,
+    /// Let producers schedule jobs up to this far ahead, with `produce --delay`, `produce --at` or the record's timestamp.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms)]
+    max_delay: Option<i64>,
+    /// Delay every job by this time.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms, conflicts_with = "max_delay")]
+    delay: Option<i64>,
+    /// The topic for failed jobs. By default, dlq.QUEUE. If it is new, it keeps them for 30 days.
+    #[arg(long, value_name = "TOPIC")]
+    dead_letter_topic: Option<String>,
+    /// Number of partitions, which does not limit the number of workers. By default, the cluster's num.partitions.
+    #[arg(short, long, value_name = "COUNT")]
+    partitions: Option<i32>,
+    /// Number of replicas. By default, the cluster's default.replication.factor.
+    #[arg(short, long, alias = "replicas", value_name = "COUNT")]
+    replication_factor: Option<i16>,
+    /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
+    config: Vec<(String, String)>,
+    /// Use the topic even if it has records. They all become jobs.
+    #[arg(long)]
+    use_existing_topic: bool,
+    /// Succeed if the queue exists, and leave it unchanged.
+    #[arg(long)]
+    if_not_exists: bool,
+}
+
+impl Create {
+    fn dead_letter_name(&self) -> String {
+        self.dead_letter_topic.clone().unwrap_or_else(|| default_dead_letter_topic(&self.queue))
+    }
+
+    fn group_settings(&self) -> Vec<ConfigChange> {
+        let settings = [
+            (group::SHARE_AUTO_OFFSET_RESET.name(), Some("earliest".to_owned())),
+            (group::SHARE_ISOLATION_LEVEL.name(), Some("read_committed".to_owned())),
+            (group::SHARE_DELIVERY_COUNT_LIMIT.name(), Some(self.attempts.to_string())),
+            // Without any backoff, the group would have Kafka's delivery and assignment.
+            (group::SHARE_RETRY_BACKOFF_MS.name(), Some(self.backoff.max(1).to_string())),
+            (group::SHARE_RETRY_BACKOFF_MAX_MS.name(), self.max_backoff.map(|ms| ms.max(1).to_string())),
+            (group::SHARE_RECORD_LOCK_DURATION_MS.name(), Some(self.job_timeout.to_string())),
+            (group::SHARE_DELIVERY_ORDER.name(), self.key_order.then(|| "key".to_owned())),
+            (group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name(), Some(self.dead_letter_name())),
+            (group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE.name(), Some("true".to_owned())),
+        ];
+        let change = |(name, value): (&str, Option<String>)| match value {
+            Some(value) => ConfigChange::Set(name.to_owned(), value),
+            None => ConfigChange::Delete(name.to_owned()),
+        };
+        settings.map(change).into()
+    }
+
+    fn job_topic(&self, exists: bool) -> NewTopic {
+        let timestamp_type = self.delay.map(|_| "LogAppendTime").or(self.max_delay.map(|_| "CreateTime"));
+        let settings = [
+            (topic::CLEANUP_POLICY.name(), (!exists).then(|| "delete".to_owned())),
+            (topic::DELIVERY_DELAY_MS.name(), timestamp_type.map(|_| self.delay.unwrap_or(0).to_string())),
+            (topic::MESSAGE_TIMESTAMP_TYPE.name(), timestamp_type.map(str::to_owned)),
+            (topic::MESSAGE_TIMESTAMP_AFTER_MAX_MS.name(), self.max_delay.map(|ms| ms.to_string())),
+        ];
+        let mut topic = self.topic(self.queue.clone(), &settings);
+        topic.configs.extend(self.config.iter().cloned());
+        NewTopic { partitions: self.partitions, ..topic }
+    }
+
+    /// An existing topic keeps its retention.
+    fn dead_letters(&self, exists: bool) -> NewTopic {
+        let settings = [
+            (topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name(), Some("true".to_owned())),
+            (topic::CLEANUP_POLICY.name(), (!exists).then(|| "delete".to_owned())),
+            (topic::RETENTION_MS.name(), (!exists).then(|| DEAD_LETTER_RETENTION_MS.to_string())),
+        ];
+        NewTopic { partitions: Some(1), ..self.topic(self.dead_letter_name(), &settings) }
+    }
+
+    fn topic(&self, name: String, settings: &[(&str, Option<String>)]) -> NewTopic {
+        let configs =
+            settings.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?))).collect_map();
+        NewTopic { name, replication_factor: self.replication_factor, configs, ..NewTopic::default() }
+    }
+}
+
+pub async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(), Failure> {
+    let name = &arguments.queue;
+    let queue = Queue::of(client, name, groups::find(client, name).await?).await?;
+    if queue.exists() && !queue.topics().is_empty() {
+        if !arguments.if_not_exists {
+            let remedy = format!("`raftsman kafka-configs --alter --group {name}` changes its settings");
+            return Err(Failure::Message(format!("queue {name} already exists; {remedy}")));
+        }
+        format.done("Kept", "queue", name);
+        return Ok(());
+    }
+    if let Some(other) = queue.topics().into_iter().find(|topic| topic != name) {
+        return Err(Failure::Message(format!("the share group {name} already reads {other}; choose another name")));
+    }
+    check_dead_letter_name(client, arguments).await?;
+    let has_jobs = check_job_topic(client, arguments).await?;
+    let has_letters = existing_topic(client, &arguments.dead_letter_name()).await?.is_some();
+    let topics = [(arguments.job_topic(has_jobs), has_jobs), (arguments.dead_letters(has_letters), has_letters)];
+    for (topic, _) in topics.iter().filter(|(_, exists)| !exists) {
+        client.create_topic(topic, true).await?;
+    }
+    let configured = client.alter_configs(&resource(ResourceKind::Group, name), &arguments.group_settings()).await;
+    configured.map_err(|error| name_flag(error.into()))?;
+    let completed = complete(client, &queue, &topics).await;
+    completed.map_err(|why| Failure::Message(format!("{why}. Queue {name} is incomplete; repeat the command")))?;
+    format.done("Created", "queue", name);
+    complain!("Workers are share consumers of the topic {name} with group.id={name}; see `raftsman queues --help`.");
+    if arguments.job_timeout > MAX_POLL_INTERVAL_MS {
+        complain!("Set their max.poll.interval.ms and connections.max.idle.ms above {}.", arguments.job_timeout);
+    }
+    Ok(())
+}
+
+/// Brokers name the setting that they reject, which the user has not typed.
+fn name_flag(failure: Failure) -> Failure {
+    let flags = [
+        (group::SHARE_DELIVERY_COUNT_LIMIT.name(), "--attempts"),
+        (group::SHARE_RECORD_LOCK_DURATION_MS.name(), "--job-timeout"),
+        (group::SHARE_RETRY_BACKOFF_MAX_MS.name(), "--max-backoff"),
+        (group::SHARE_RETRY_BACKOFF_MS.name(), "--backoff"),
+    ];
+    match flags.into_iter().find(|(setting, _)| failure.to_string().contains(setting)) {
+        Some((_, flag)) => Failure::Message(format!("{flag}: {failure}; see `raftsman queues create --help`")),
+        None => failure,
+    }
+}
+
+async fn check_dead_letter_name(client: &Client, arguments: &Create) -> Result<(), Failure> {
+    let name = arguments.dead_letter_name();
+    if name == arguments.queue {
+        return Err(Failure::Usage("--dead-letter-topic must differ from the queue's name".to_owned()));
+    }
+    let setting = node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX.name();
+    let prefix = match client.broker_config(client.group_coordinator(&arguments.queue).await?, setting).await {
+        Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => None,
+        prefix => prefix?,
+    };
+    match prefix {
+        Some(prefix) if !name.starts_with(&prefix) => {
+            return Err(Failure::Usage(format!("--dead-letter-topic must begin with {prefix:?} ({setting})")));
+        }
+        None if !name.starts_with(&default_dead_letter_topic("")) => {
+            complain!("WARN cannot check whether {name} begins with the brokers' {setting}");
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Returns whether the topic exists, for example because a client has created it automatically.
+async fn check_job_topic(client: &Client, arguments: &Create) -> Result<bool, Failure> {
+    let name = &arguments.queue;
+    let Some(found) = existing_topic(client, name).await? else { return Ok(false) };
+    let reject = |why: String| Err(Failure::Message(format!("topic {name} already exists, and {why}")));
+    let partitions = found.partitions.len();
+    let replicas = found.partitions.first().map_or(0, |partition| partition.replicas.len());
+    if arguments.partitions.is_some_and(|wanted| wanted as usize != partitions)
+        || arguments.replication_factor.is_some_and(|wanted| wanted as usize != replicas)
+    {
+        return reject(format!("has -p {partitions} -r {replicas}; leave out these flags, or choose another name"));
+    }
+    let policies = client.topic_config(&[name], topic::CLEANUP_POLICY.name()).await?;
+    if policies.values().any(|policy| policy.contains("compact")) {
+        return reject("is compacted, which would remove jobs; choose another name".to_owned());
+    }
+    let ranges = LogRanges::ask(client, find_partitions(client, name, &[]).await?).await?;
+    ranges.check_complete()?;
+    if ranges.ends.values().any(|end| *end > 0) && !arguments.use_existing_topic {
+        return reject("is in use; --use-existing-topic makes all its records jobs".to_owned());
+    }
+    Ok(true)
+}
+
+/// `topics` are those for the jobs and the dead letters, each with whether it exists.
+async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]) -> Result<(), Failure> {
+    for (topic, exists) in topics {
+        if *exists {
+            let changes = topic.configs.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
+            client.alter_configs(&resource(ResourceKind::Topic, &topic.name), &Vec::from_iter(changes)).await?;
+        } else {
+            client.create_topic(topic, false).await?;
+        }
+    }
+    let [jobs, letters] = topics.each_ref().map(|(topic, _)| topic.name.as_str());
+    let mut ranges = LogRanges::ask(client, find_partitions(client, jobs, &[]).await?).await?;
+    ranges.check_complete()?;
+    let setting = topic::MAX_MESSAGE_BYTES.name();
+    let limits = client.topic_config(&[jobs, letters], setting).await?;
+    let limit = |topic: &str| limits.get(topic)?.parse::<i32>().ok();
+    let needed = limit(jobs).map(|bytes| bytes.saturating_add(DEAD_LETTER_HEADER_BYTES));
+    if let Some(bytes) = needed.filter(|_| needed > limit(letters)) {
+        let change = ConfigChange::Set(setting.to_owned(), bytes.to_string());
+        client.alter_configs(&resource(ResourceKind::Topic, letters), &[change]).await?;
+    }
+    // The offsets make the backlog known before the first worker. Running workers set them automatically.
+    if let Some(group) = &queue.group {
+        ranges.starts.retain(|at, _| group.described.members.is_empty() && !group.committed.contains_key(at));
+    }
+    if !ranges.starts.is_empty() {
+        client.alter_share_offsets(&queue.name, &ranges.starts).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,75 @@
+//! `raftsman queues`. A queue is a share group with its settings and topics, and has no other state.
+
+mod create;
+mod delete;
+mod queue;
+mod redrive;
+mod report;
+
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+
+use crate::addressing::ClusterArguments;
+use crate::dialog::Format;
+use crate::failure::Failure;
+use crate::kafka::block_on;
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "The queue NAME consists of the topic NAME, the share group NAME and the dead-letter topic dlq.NAME.
+
+Any producer adds jobs to the topic. A worker is a share consumer (KafkaShareConsumer in Java,
+ShareConsumer in confluent-kafka) that subscribes to the topic, with these properties:
+  group.id=NAME
+  share.acknowledgement.mode=explicit
+  max.poll.records=1      (or as many jobs as it can finish within one job timeout)
+It acknowledges each job with ACCEPT, with RELEASE to retry it, or with REJECT to fail it.
+
+Examples:
+  raftsman queues create emails --attempts 3 --backoff 10s --job-timeout 5m --max-delay 7d
+  echo welcome | raftsman produce emails
+  echo reminder | raftsman produce emails --delay 2h
+  raftsman queues describe emails
+  raftsman consume dlq.emails
+  raftsman queues redrive emails"
+)]
+pub struct Arguments {
+    #[command(subcommand)]
+    action: Action,
+    #[command(flatten)]
+    format: Format,
+    #[command(flatten, next_help_heading = "Connection")]
+    cluster: ClusterArguments,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Create a queue with retries and a dead-letter topic.
+    Create(create::Create),
+    /// List queues, with their unfinished jobs and the dead letters that were not redriven.
+    #[command(alias = "ls")]
+    List,
+    /// Show a queue's jobs, workers and settings.
+    Describe { queue: String },
+    /// Add the jobs that have failed since the last redrive to the queue again.
+    Redrive(redrive::Redrive),
+    /// Delete a queue with its jobs and dead letters.
+    Delete(delete::Delete),
+}
+
+pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
+    let target = cluster.resolve()?;
+    block_on(async {
+        let client = &target.admin().await?;
+        let servers = target.connection.bootstrap_server()?;
+        match action {
+            Action::Create(arguments) => create::create(client, arguments, *format).await?,
+            Action::List => report::list(client, *format).await?,
+            Action::Describe { queue } => report::describe(client, queue, *format).await?,
+            Action::Redrive(arguments) => redrive::redrive(client, arguments, *format).await?,
+            Action::Delete(arguments) => delete::delete(client, arguments, servers, *format).await?,
+        }
+        Ok(ExitCode::SUCCESS)
+    })
+}
