@@ -177,7 +177,8 @@ async fn undelete(client: &Client, topic: &DeletedTopic, name: &str, format: For
     let partitions = (0..topic.partitions).map(|partition| TopicPartition { topic: name.into(), partition });
     if let Some(unserved) = describe_unserved(&client.unserved_partitions(partitions, WAIT_TIMEOUT).await) {
         return Err(Failure::Message(format!(
-            "topic {name} exists again, but no broker serves {unserved}. Those that stay without a leader have lost their \
+            "topic {name} exists again, but no broker serves {unserved}. `raftsman health` shows whether a disk \
+             is unreadable. Those that stay without a leader have lost their \
              records: kafka-topics --describe --unavailable-partitions shows them"
         )));
     }

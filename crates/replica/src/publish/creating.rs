@@ -149,12 +149,16 @@ impl ReplicaManager {
         if !self.set_strays_aside(found) {
             return false;
         }
-        let mut corrupt = self.inner.corrupt.lock();
+        let corrupt = self.inner.corrupt.lock();
         let in_the_way = corrupt.iter().find(|(other, replica)| **other != at && replica.path == *path);
-        let Some(stray) = in_the_way.map(|(stray, _)| *stray) else { return true };
-        corrupt.remove(&stray);
+        let Some((other, replica)) = in_the_way.map(|(other, replica)| (*other, replica.clone())) else { return true };
         drop(corrupt);
-        self.inner.absent.files_lost.lock().insert(stray);
+        if replica.reopening().is_some() {
+            let is_free = self.rename_unreadable(other, replica);
+            self.inner.pending_replicas.lock().extend((!is_free).then_some(at));
+            return is_free;
+        }
+        self.inner.corrupt.lock().remove(&other);
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 

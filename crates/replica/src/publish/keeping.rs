@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::MutexGuard;
-use raftsman_log::dir::KeptPartition;
+use raftsman_log::dir::{CheckpointEntry, KeptPartition};
 use raftsman_log::{FlushTicket, Log, LogError};
 use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPartition};
 
@@ -112,7 +112,15 @@ impl ReplicaManager {
                 directory.fail(core, &error);
                 continue;
             }
-            revived.into_iter().for_each(|(name, kept)| self.reopen(directory, name, &kept, image));
+            // Without recovery points, records that are unreadable after a crash would count as never flushed.
+            let entries = Vec::from_iter(revived.iter().map(|(name, kept)| (name.clone(), checkpoint_of(kept))));
+            if let Err(error) = directory.files.update_checkpoints(&entries) {
+                directory.write_failed(core, &error);
+            }
+            revived
+                .into_iter()
+                .filter(|_| !directory.is_offline())
+                .for_each(|(name, kept)| self.reopen(directory, name, &kept, image));
         }
     }
 
@@ -178,7 +186,7 @@ impl ReplicaManager {
             }
             Ok(_) => "some of its segments are missing".to_owned(),
             Err(LogError::Storage(error)) if !error.is_unreadable() => return directory.fail(core, &error),
-            Err(error @ LogError::Storage(_)) if image.partition(at).is_some_and(|it| it.replicas.len() == 1) => {
+            Err(error @ LogError::Storage(_)) if image.partition(at).is_some_and(|it| it.holders() == [core.me()]) => {
                 return self.reopen_later(directory, name, kept, error);
             }
             Err(error) => error.to_string(),
@@ -216,6 +224,14 @@ impl ReplicaManager {
                 }
             }
         }
+    }
+}
+
+fn checkpoint_of(kept: &KeptPartition) -> CheckpointEntry {
+    CheckpointEntry {
+        recovery_point: Some(kept.log_end_offset),
+        log_start_offset: Some(kept.log_start_offset),
+        ..CheckpointEntry::default()
     }
 }
 

@@ -203,7 +203,7 @@ impl ReplicaManager {
         self.delete_moved(known.into_iter(), image);
         self.inner.corrupt.lock().retain(|at, replica| {
             let path = std::slice::from_ref(&replica.path);
-            let is_only_copy = image.deleted_partition(*at).is_some_and(|state| state.replicas[..] == [core.me()]);
+            let is_only_copy = image.deleted_partition(*at).is_some_and(|state| state.holders() == [core.me()]);
             match image.partition(*at) {
                 None if is_only_copy && replica.reopening().is_some() => true,
                 None => !replica.directory.set_strays_aside(core, path),

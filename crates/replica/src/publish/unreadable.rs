@@ -2,13 +2,13 @@
 //!
 //! The controller does not learn of the error, so this broker stays the leader, and no election is needed afterwards.
 //! Clients get retriable errors meanwhile. Only the operator can give up the unreadable records.
-//! If the topic is deleted, the files stay in place, and are renamed for a later undelete once they are readable.
+//! If the topic is deleted, the files stay, and are kept for a later undelete once they are readable.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::dir::{KeptPartition, QuarantineKind, Quarantined};
+use raftsman_log::dir::{CheckpointEntry, KeptPartition, QuarantineKind, Quarantined};
 use raftsman_log::{LogError, LogOpening};
 use raftsman_types::{MonotonicTime, Offset, TopicIdPartition, TopicPartition};
 
@@ -47,6 +47,38 @@ impl ReplicaManager {
             .lock()
             .insert(kept.at, CorruptReplica { directory: Arc::clone(directory), path, name, cause });
         core.findings.wake.notify_one();
+    }
+
+    /// Names an unreadable replica's directory after its topic ID, because another topic has taken its name. Returns
+    /// whether the old path is free.
+    pub(super) fn rename_unreadable(&self, at: TopicIdPartition, replica: CorruptReplica) -> bool {
+        let directory = &replica.directory;
+        let topic = format!("unreadable_{:032x}", u128::from_be_bytes(at.topic_id.0.0));
+        let name = TopicPartition { topic: topic.into(), partition: at.partition };
+        let path = directory.files.partition_path(&name.topic, name.partition);
+        let _exclusive = self.inner.checkpointing.lock();
+        let recovery_point = directory.unopened.lock().get(&replica.name).copied();
+        if !self.store_recovery_point(directory, &name, recovery_point) {
+            return false;
+        }
+        if let Err(error) = directory.files.file_system().rename(&replica.path, &path) {
+            tracing::error!("cannot rename the unreadable replica {}: {error}", replica.path.display());
+            return false;
+        }
+        self.inner.corrupt.lock().insert(at, CorruptReplica { path, name, ..replica.clone() });
+        let synced = directory.files.sync_names().inspect_err(|error| directory.fail(&self.inner.core, error));
+        synced.is_ok() && self.store_recovery_point(directory, &replica.name, None)
+    }
+
+    /// Without its recovery point, a closed replica's unreadable records would count as never flushed.
+    fn store_recovery_point(&self, directory: &Arc<Directory>, name: &TopicPartition, offset: Option<Offset>) -> bool {
+        match offset {
+            Some(offset) => directory.unopened.lock().insert(name.clone(), offset),
+            None => directory.unopened.lock().remove(name),
+        };
+        let entry = CheckpointEntry { recovery_point: offset, ..CheckpointEntry::default() };
+        let stored = directory.files.update_checkpoints(&[(name.clone(), entry)]);
+        stored.inspect_err(|error| directory.write_failed(&self.inner.core, error)).is_ok()
     }
 
     /// When [`reopen_unreadable`](Self::reopen_unreadable) has work next.

@@ -6,13 +6,13 @@ use std::sync::atomic::Ordering;
 
 use raftsman_log::fs::FileSystem;
 use raftsman_metadata::RecoveryState;
-use raftsman_types::{BrokerId, Offset};
+use raftsman_types::{BrokerId, Offset, TopicId, TopicIdPartition, Uuid};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::cluster::AT;
 use super::deleted_topics::{delete, directories, undelete};
-use super::moving_directories::broker::{A, B, Broker};
+use super::moving_directories::broker::{A, B, Broker, create_topic};
 use super::paused_disk::{boot, send, start};
 
 const META_PROPERTIES: &str = "/a/meta.properties";
@@ -122,25 +122,34 @@ fn only_the_operator_gives_up_a_lasting_read_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_read_error_during_deletes_and_undeletes_loses_no_record() {
-    for seed in 0..40 {
+    for seed in 0..150 {
         let mut random = StdRng::seed_from_u64(seed);
         let mut broker = written("flushed", 6);
         broker.replicas.manager().delete_records(AT, 1).unwrap();
-        broker.settle();
+        assert!(broker.replicas.manager().shutdown());
+        broker.fs.kill();
+        boot(&mut broker);
         let set_bad = |broker: &Broker, end| {
             for name in directories(broker) {
                 set_unreadable(broker, files(broker, &format!("/a/{name}"), ".log").pop().as_slice(), end);
             }
         };
-        for _ in 0..12 {
+        for step in 0..14 {
             let name = ["orders", "renamed"][random.random_range(0..2)];
-            match random.random_range(0..5) {
+            match random.random_range(0..6) {
                 0 => set_bad(&broker, if random.random_bool(0.7) { 4096 } else { 0 }),
                 1 => retry(&mut broker),
                 2 => {
                     broker.fs.kill();
                     boot(&mut broker);
+                }
+                3 if broker.image.topic_by_name(name).is_none() => {
+                    let other = TopicIdPartition { topic_id: TopicId(Uuid([100 + step; 16])), partition: 0 };
+                    broker.change(|image| create_topic(image, other, name, A));
+                    assert_eq!(broker.replicas.manager().partition(other).unwrap().log_end().end, 0, "seed {seed}");
+                    broker.change(|image| delete(image, other.topic_id));
                 }
                 _ if broker.image.topic(AT.topic_id).is_some() => broker.change(|image| delete(image, AT.topic_id)),
                 _ => broker.change(|image| undelete(image, name)),
@@ -149,6 +158,12 @@ fn a_read_error_during_deletes_and_undeletes_loses_no_record() {
         }
         if broker.image.topic(AT.topic_id).is_none() {
             broker.change(|image| undelete(image, "orders"));
+        }
+        if seed % 3 == 0
+            && let Some(after) = broker.replicas.manager().give_up_unreadable(AT, &(0..Offset::MAX))
+        {
+            assert_eq!(after.start, 7, "seed {seed}: offsets would be reused");
+            continue;
         }
         set_bad(&broker, 0);
         retry(&mut broker);
