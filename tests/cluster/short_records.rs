@@ -47,8 +47,8 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
         raftsman consume strict | awk '{print $4, "in", $1}'"#;
     // Another hash happens to lead to the key's old partition.
     let grown = r#"raftsman topics create grown -p 3; echo old | raftsman produce grown -k k12
-        raftsman topics alter grown -p 5; echo new | raftsman produce grown -k k12
-        raftsman consume grown | awk '{print $5, "in", $1}'"#;
+        raftsman topics alter grown -p 5; printf 'new\nX\n' | raftsman produce grown -k k12 --null-marker X
+        raftsman consume grown | awk '{print $1}'"#;
     let tombstones = "seq 1 30 | sed 's/$/:v/' | raftsman produce keyed --key-separator : --partitioner crc32
         seq 1 30 | sed 's/$/:X/' | raftsman produce keyed --key-separator : --null-marker X
         raftsman consume keyed --json | raftsman produce keyed-copy --records
@@ -71,7 +71,7 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
             ("printf 'a\\n%0200d\\n' 0 > big; raftsman produce strict -k a big", 1, "big: line 2: the record takes"),
             ("raftsman produce strict a.json", 1, "a.json: line 1: the record has no key"),
             (by_chance, 0, "a in 4\n"),
-            (grown, 0, "old in 0\nnew in 4\n"),
+            (grown, 0, "\n0\n4\n4\n"),
             ("raftsman consume grown --json | tee lines | raftsman produce ids", 0, "add --records"),
             ("raftsman produce ids lines", 1, "add --records"),
             ("raftsman consume keyed --json | raftsman produce ids --records", 0, "--keep-partitions"),

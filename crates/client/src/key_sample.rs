@@ -66,10 +66,10 @@ impl KeySample {
         self.may_have_grown
     }
 
-    /// The evident hash, or else one that leads to a partition that has this key. It says nothing about other keys.
+    /// The evident hash, or else one that fits all keys of a sample that has this key.
     pub fn hash_for(&self, key: &Bytes) -> Option<KeyHash> {
         let has_key = |hash: &KeyHash| self.keys.contains(&(hash.partition(key, self.partition_count), key.clone()));
-        self.evident_hash.or_else(|| KeyHash::ALL.into_iter().find(has_key))
+        self.evident_hash.or_else(|| KeyHash::ALL.into_iter().filter(has_key).find(|hash| self.misses(*hash) == 0))
     }
 }
 
@@ -124,8 +124,10 @@ mod tests {
             (KeyHash::Crc32, "123456789", 0xcbf4_3926_u32),
             (KeyHash::Fnv1a, "foobar", 0xbf9c_f968_u32.wrapping_neg()),
         ] {
-            let sample = KeySample::of([((value % 997) as i32, key.into()), (0, "by hand".into())].into_iter(), 997);
-            assert_eq!((sample.hash_for(&key.into()), sample.misses(hash)), (Some(hash), 1));
+            let keys = [((value % 997) as i32, Bytes::from(key)), (0, "by hand".into())];
+            assert_eq!(KeySample::of(keys.iter().cloned(), 997).hash_for(&key.into()), None);
+            let sample = KeySample::of(keys.into_iter().take(1), 997);
+            assert_eq!(sample.hash_for(&key.into()), Some(hash));
             assert_eq!(sample.hash_for(&"another".into()), None);
         }
     }

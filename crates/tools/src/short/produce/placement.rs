@@ -101,7 +101,7 @@ impl<'a> Placement<'a> {
         let partition = match &record.key {
             _ if self.arguments.keep_partitions => return Ok(record.partition),
             _ if self.arguments.partition.is_some() || self.has_class => return Ok(self.arguments.partition),
-            Some(key) if count > 1 => match self.hash_for(key, record.value.is_none(), count).await? {
+            Some(key) if count > 1 => match self.hash_for(key, count).await? {
                 // librdkafka does not hash an empty key.
                 KeyHash::Crc32 if key.is_empty() && like_original.is_some() => like_original,
                 hash => Some(hash.partition(key, count)),
@@ -135,12 +135,12 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    async fn hash_for(&mut self, key: &Bytes, is_tombstone: bool, count: i32) -> Result<KeyHash, Failure> {
+    async fn hash_for(&mut self, key: &Bytes, count: i32) -> Result<KeyHash, Failure> {
         if self.hash.is_none() && self.sample.is_none() {
             self.sample = Some(self.read_sample(key, count).await?);
         }
-        // Added partitions move a key's new values, as with any producer. A tombstone is useful only beside the old ones.
-        let sampled = self.sample.as_ref().and_then(|sample| match sample.may_have_grown() && !is_tombstone {
+        // Added partitions move keys, as with any producer.
+        let sampled = self.sample.as_ref().and_then(|sample| match sample.may_have_grown() {
             true => sample.evident_hash(),
             false => sample.hash_for(key),
         });
