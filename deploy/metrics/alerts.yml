@@ -84,6 +84,40 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
+      - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
+        expr: max by (group, topic) (raftsman_share_oldest_due_age_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of group {{ $labels.group }} in {{ $labels.topic }} has been due for {{ $value | humanizeDuration }}: check the workers"
+      - alert: RaftsmanQueueBacklogGrows
+        expr: sum by (group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000 and max by (group, topic) (raftsman_share_oldest_due_age_seconds) > 60
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backlog of group {{ $labels.group }} in {{ $labels.topic }} keeps growing: add workers"
+      - alert: RaftsmanQueueAtLimit
+        expr: max by (group, topic) (raftsman_share_waiting_limit_reached and raftsman_share_oldest_due_age_seconds > 60) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Too many jobs of group {{ $labels.group }} in {{ $labels.topic }} wait, so due jobs are late: raftsman health shows the remedy"
+      - alert: RaftsmanDeadLettersBlocked
+        expr: sum by (group, topic) (raftsman_share_pending_dead_letters) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} cannot be written to the dead-letter topic: raftsman health shows the cause"
+      - alert: RaftsmanJobsAbandoned
+        expr: sum by (group, topic) (increase(raftsman_share_abandoned_records_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} were given up without dead letters: the broker's log has their offsets"
+      - alert: RaftsmanJobsDeleted
+        expr: increase(raftsman_share_waiting_records_removed_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention or DeleteRecords removed unfinished jobs on {{ $labels.instance }}: the broker's log names the group"
       - alert: RaftsmanTransactionHangs  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_transactions_oldest_seconds > 1000
         labels: {severity: warning}

@@ -8,6 +8,8 @@ import time
 from confluent_kafka import AcknowledgeType, KafkaError, KafkaException, Message, Producer, ShareConsumer
 
 CONNECTION = {"bootstrap.servers": os.environ.get("BOOTSTRAP_SERVERS", "127.0.0.1:9092")}
+# A worker takes one job at a time, so that no job waits behind a long one.
+WORKER = {"group.id": "workers", "share.acknowledgement.mode": "explicit", "max.poll.records": 1}
 # The customer, the task, and in how many seconds it is due.
 JOBS = [("ann", "charge", 0), ("ann", "ship", 0), ("bob", "remind", 5), ("eve", "greet", 0)]
 
@@ -47,7 +49,7 @@ def handle(job: Message) -> AcknowledgeType:
 
 def work(max_jobs: int) -> None:
     done = 0
-    with ShareConsumer({**CONNECTION, "group.id": "workers", "share.acknowledgement.mode": "explicit"}) as consumer:
+    with ShareConsumer({**CONNECTION, **WORKER}) as consumer:
         consumer.subscribe(["jobs"])
         while done < max_jobs:
             for job in consumer.poll(1):

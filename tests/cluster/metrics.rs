@@ -65,6 +65,7 @@ fn pages_of_a_used_cluster() -> Vec<String> {
         ("remote.log.storage.system.enable", "true"),
         ("remote.storage.url", &url),
         ("backup.interval.ms", "500"),
+        ("share.coordinator.state.topic.num.partitions", "1"),
         ("metrics.lag.group.include", "read.*"),
         ("metrics.lag.group.exclude", ".*-test"),
         ("metrics.lag.topic.exclude", "copied|order"),
@@ -89,6 +90,19 @@ fn pages_of_a_used_cluster() -> Vec<String> {
     let destination = rig::Side(cluster.access());
     destination.follow(&source, "");
     destination.wait_for_row("mirrored 0 following 1");
+    destination.run(
+        "kafka-configs --alter --group ready --add-config share.auto.offset.reset=earliest,share.retry.backoff.ms=1",
+    );
+    let worker = [
+        "kafka-console-share-consumer",
+        "--topic",
+        "orders",
+        "--group",
+        "ready",
+        "--bootstrap-server",
+        &destination.0.servers,
+    ];
+    let _worker = raftsman_testkit::RunningCommand::start(&worker, |_| {});
 
     wait_until("the tiered topic's metrics", WAIT_TIMEOUT, || {
         addresses.iter().any(|address| http::get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))
@@ -100,7 +114,11 @@ fn pages_of_a_used_cluster() -> Vec<String> {
         // elected.
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
         let has_range = pages.iter().any(|page| page.contains("\nraftsman_consumergroup_offset_out_of_range{"));
-        (is_calm && has_range && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
+        let has_queue = ["\nraftsman_share_oldest_due_age_seconds{", "\nraftsman_share_waiting_limit_reached{"]
+            .iter()
+            .all(|name| pages.concat().matches(*name).count() == PARTITIONS as usize);
+        (is_calm && has_range && has_queue && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize)
+            .then_some(pages)
     });
     wait_until("the node to be ready", WAIT_TIMEOUT, || {
         http::Request::get("/ready").send(addresses[0]).body == "ready\n"

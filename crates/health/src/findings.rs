@@ -8,6 +8,7 @@ use raftsman_types::{StableSort, listed};
 use self::Severity::{Critical, Problem, Unknown, Warning};
 use crate::Report;
 use crate::budgets::EXHAUSTED;
+use crate::integrity::QUEUE_BLOCKED;
 use crate::quorum::Quorum;
 use crate::report::STALE;
 
@@ -99,6 +100,7 @@ impl Report {
         let (lost, others): (Vec<_>, Vec<_>) =
             self.integrity.problems.iter().cloned().partition(|line| line.starts_with("Unrecoverable:"));
         let (budgets, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|line| line.starts_with(EXHAUSTED));
+        let (queues, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|line| line.starts_with(QUEUE_BLOCKED));
         let (corrupt, mut unchecked): (Vec<_>, _) = others.into_iter().partition(|line| line.starts_with("Corrupt:"));
         let mut links = self.links.errors.clone();
         unchecked.extend(links.pop_if(|line| line.starts_with("Links unknown:")));
@@ -116,6 +118,7 @@ impl Report {
             ("addresses", Problem, "An address does not lead to its node".into(), self.nodes.problems.clone()),
             ("corrupt", Problem, "Corrupt records await repair".into(), corrupt),
             ("budgets", Problem, "A broker has no room for new clients".into(), budgets),
+            ("queues", Problem, "A queue is blocked".into(), queues),
             ("deletion", Problem, "Deletion needs attention".into(), self.deletion.problems.clone()),
             ("links", Problem, "A cluster link needs attention".into(), links),
             ("unchecked", Problem, "Some checks got no result".into(), unchecked),

@@ -14,6 +14,8 @@ use super::nodes::is_reachable;
 
 const RANGES_PER_NODE: usize = 10;
 const PATHS_PER_NODE: usize = 3;
+/// Starts the line about a queue whose jobs are stuck.
+pub const QUEUE_BLOCKED: &str = "Queue blocked:";
 
 #[derive(Debug, Default)]
 pub struct Integrity {
@@ -104,13 +106,23 @@ impl Integrity {
             let lines = if budget.is_exceeded { &mut self.problems } else { &mut self.notes };
             lines.extend(budgets::describe(id, budget));
         }
+        for finding in &node.findings {
+            let message = with_flags(&finding.message.replace(char::is_control, "?"), connection_flags);
+            match finding.blocks_queue {
+                true => self.problems.push(format!("{QUEUE_BLOCKED} {message}")),
+                false => self.notes.push(format!("Warning: {message}")),
+            }
+        }
         if node.found_count > 0 {
             let (found, repaired) = (node.found_count, node.repaired_count);
             self.notes.push(format!("Repairs: {repaired} of {found} segments on node {id} since its start"));
         }
         if node.quarantined_count > 0 {
             let paths = Vec::from_iter(node.quarantined_paths.iter().take(PATHS_PER_NODE).map(ToString::to_string));
-            let paths = listed_of(&paths, node.quarantined_count as usize);
+            let paths = match paths.is_empty() {
+                true => "topics that you may not describe".to_owned(),
+                false => listed_of(&paths, node.quarantined_count as usize),
+            };
             let bytes = size(node.quarantined_bytes.unsigned_abs());
             self.notes.push(format!("Quarantine: {bytes} on node {id} in {paths}"));
         }

@@ -112,11 +112,14 @@ pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
-    PreviousShutdown, ReadData, Recovery, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub, SegmentSpan,
-    SegmentTime, TimestampLookup, Transfer,
+    PreviousShutdown, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub,
+    SegmentSpan, SegmentTime, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, PRODUCER_BYTES, ProducerBudget, ProducerCounts, TransactionMarker};
 pub use raftsman_records::TimestampType;
-pub use repair::{CopiedRange, QuarantinedSegment, RepairedSegment, SegmentRepair, last_salvageable_batch, salvage};
+pub use repair::{
+    BatchPage, CopiedRange, PagePosition, QuarantinedSegment, RepairedSegment, SegmentRepair, last_salvageable_batch,
+    salvage,
+};
 pub use tail_cache::CacheBudget;

@@ -137,6 +137,11 @@ pub fn watches_peers(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
 }
 
+/// Whether a broker's release serves ReportShareProgress, at any finalized feature level.
+pub fn measures_share_backlog(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
+}
+
 /// Whether a broker's release can tell the controller the state of its logs for partitions that have no leader, for use
 /// in elections. This does not depend on the finalized feature level.
 pub fn reports_logs(broker: &BrokerRegistration) -> bool {
@@ -182,6 +187,11 @@ pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String
 /// promotion IDs and deleted mirror topics. `record_level.rs` has the full list.
 pub fn has_link_accounts(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
+}
+
+/// Whether all nodes understand the finished records and the settings that a cluster link copies for a share group.
+pub fn links_copy_queues(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 5
 }
 
 /// Kafka's name for a level of `metadata.version`, as its tools print it.

@@ -136,6 +136,11 @@ pub trait ConnectionDispatcher: Send {
         true
     }
 
+    /// How long the connection may be idle even if `connections.max.idle.ms` is shorter.
+    fn min_idle_timeout(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Called at least once after the client has closed the connection. Running requests should stop waiting for data.
     fn on_client_closed(&mut self) {}
 

@@ -144,7 +144,10 @@ api_keys! {
     DescribeIntegrity = 32010, 0;
     VerifyReplicas = 32011, 0;
     SkipCorruptRecords = 32012, 0;
+    DescribeQuarantine = 32013, 0;
+    ReadQuarantine = 32014, 0;
     AlterMaintenance = 32020, 0;
+    ReportShareProgress = 32030, 0;
 }
 
 impl ApiKey {

@@ -86,7 +86,7 @@ pub use metrics::{
     ReplicaMetrics, TopicTraffic,
 };
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
-pub use raftsman_log::TransactionMarker;
+pub use raftsman_log::{RetentionHold, TransactionMarker};
 pub use raftsman_records::ConsumerLag;
 pub use repair::SkipOutcome;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};

@@ -108,6 +108,8 @@ mod tests {
         assert_eq!(check(&[(session, "30000")], &[("group.consumer.min.session.timeout.ms", "1000")]), Ok(()));
         let high = check(&[(heartbeat, "15001")], &[]).unwrap_err();
         assert_eq!(high, format!("{heartbeat} must be less than or equal to group.consumer.max.heartbeat.interval.ms"));
+        assert_eq!(check(&[("share.record.lock.duration.ms", "3600000")], &[]), Ok(()));
+        assert!(check(&[("share.record.lock.duration.ms", "3600001")], &[]).is_err());
         let many = check(&[("streams.num.standby.replicas", "3")], &[]).unwrap_err();
         assert_eq!(
             many,

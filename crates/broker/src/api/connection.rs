@@ -138,6 +138,10 @@ impl ConnectionDispatcher for ClientConnection {
         self.is_closed.store(true, Ordering::Relaxed);
     }
 
+    fn min_idle_timeout(&self) -> Duration {
+        self.share.longest_lock()
+    }
+
     fn may_read_ahead(&self) -> bool {
         !self.is_near_quota
     }

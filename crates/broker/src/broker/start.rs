@@ -119,6 +119,7 @@ pub(super) fn start(
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, shutdown_requests);
     background.spawn(state.links.clone().run());
+    background.spawn(boxed(state.share.clone().report_progress_periodically(config.node_id)));
     lifecycle.spawn(boxed(crate::budgets::follow_usage(state.clone(), threads.clone())));
     if config.failover_close {
         let is_silent = move |broker, timeout| {

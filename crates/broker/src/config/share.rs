@@ -55,7 +55,7 @@ impl Default for ShareConfig {
             groups: ShareGroupConfig::default(),
             max_sessions: 2_000,
             delivery_count: Limit { default: 5, min: 2, max: 10 },
-            record_lock: Bounded { default_ms: 30_000, min_ms: 15_000, max_ms: 60_000 },
+            record_lock: Bounded { default_ms: 30_000, min_ms: 15_000, max_ms: 3_600_000 },
             record_locks: Limit { default: 2_000, min: 100, max: 4_000 },
             creates_dead_letter_topics: false,
             dead_letter_prefix: "dlq.".to_owned(),

@@ -3,7 +3,7 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use raftsman_coordinator::groups::NewSharePartitions;
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, ShareState};
+use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, ShareState, Stored};
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_net::runtime::boxed;
 use raftsman_replica::{ReplicaManager, SystemClock};
@@ -122,6 +122,17 @@ impl ShareStateService {
             self.ask(&Request { action: Action::Write(change), ..read }, Duration::ZERO).await?;
         }
         Ok(())
+    }
+
+    /// The states that this broker coordinates, except for those that are still loading.
+    pub(crate) fn all_stored(&self) -> Vec<(Key, Arc<Stored>)> {
+        let mut all = Vec::new();
+        for driver in self.runtime.drivers() {
+            driver.inspect(|_, state| {
+                all.extend(state.into_iter().flatten().map(|(key, stored)| (key.clone(), Arc::clone(stored))));
+            });
+        }
+        all
     }
 
     /// The lock for creating `__share_group_state`. It holds the time at which a failed creation was last logged.

@@ -96,8 +96,9 @@ impl DeadLetterTopics {
         let topic = image.topic_by_name(name);
         let topic = topic.ok_or_else(|| DeadLetterError::Retriable(format!("{name} is not known yet")))?;
         if image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) != Some(true) {
-            let reason =
-                format!("{name} is not a dead-letter topic: set its errors.deadletterqueue.group.enable to true");
+            let reason = format!(
+                "{name} is not a dead-letter topic. Run: raftsman topics alter {name} -c errors.deadletterqueue.group.enable=true"
+            );
             return Err(DeadLetterError::Permanent(reason));
         }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
@@ -135,8 +136,9 @@ impl DeadLetterTopics {
     async fn create(&self, group: &Str, name: &str) -> Result<(), DeadLetterError> {
         let key = node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE;
         if !self.peers.image().broker_setting(self.node_id, key).unwrap_or(self.creates) {
-            let reason =
-                format!("{name} does not exist, and errors.deadletterqueue.auto.create.topics.enable is not true");
+            let reason = format!(
+                "{name} does not exist. Run: raftsman topics create {name} -c errors.deadletterqueue.group.enable=true"
+            );
             return Err(DeadLetterError::Permanent(reason));
         }
         let entry = |name: &'static str, value: &'static str| CreatableTopicConfig {
@@ -173,14 +175,15 @@ impl DeadLetterTopics {
         let response = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
         let response = response.map_err(|error| DeadLetterError::Retriable(error.to_string()))?;
         let written = response.responses.iter().flat_map(|topic| &topic.partition_responses).next();
-        match written.map(|written| ErrorCode::from_code(written.error_code)) {
-            Some(ErrorCode::None) => Ok(()),
-            Some(error) if error.is_retriable() => {
-                Err(DeadLetterError::Retriable(format!("writing to {}: {error}", to.name)))
-            }
-            Some(error) => Err(DeadLetterError::Permanent(format!("writing to {}: {error}", to.name))),
-            None => Err(DeadLetterError::Retriable(format!("writing to {}: no response", to.name))),
+        let written =
+            written.ok_or_else(|| DeadLetterError::Retriable(format!("writing to {}: no response", to.name)))?;
+        let error = ErrorCode::from_code(written.error_code);
+        if error == ErrorCode::None {
+            return Ok(());
         }
+        let details = written.error_message.as_ref().map(|message| format!(": {message}")).unwrap_or_default();
+        let reason = format!("writing to {}: {error}{details}", to.name);
+        Err(if error.is_retriable() { DeadLetterError::Retriable(reason) } else { DeadLetterError::Permanent(reason) })
     }
 }
 
@@ -194,8 +197,8 @@ fn name_of(image: &MetadataImage, driver: &Driver) -> String {
 }
 
 impl Driver {
-    /// Writes all pending dead letters, and then marks their source records as archived. As in Kafka, a record is
-    /// archived without a dead letter if a configuration error prevents the write.
+    /// Writes all pending dead letters, and then marks their source records as archived. If a configuration error
+    /// prevents the write, the records of a queue wait. Other share groups abandon them, as in Kafka.
     pub(super) async fn archive(self: Arc<Self>) {
         let mut pause = BACKOFF.initial;
         while let Some((letters, change)) = self.next_dead_letters() {
@@ -210,21 +213,38 @@ impl Driver {
             let group = &self.key.group;
             let partition = self.at;
             let (last, written) = self.write(&letters).await;
-            match written {
-                Ok(()) => pause = BACKOFF.initial,
-                Err(DeadLetterError::Permanent(reason)) => {
-                    let first = letters.first;
-                    tracing::error!(%group, %partition, first, last, "records are archived without being written to the dead-letter queue: {reason}");
-                }
-                Err(DeadLetterError::Retriable(reason)) => {
-                    tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
-                    tokio::time::sleep(pause).await;
-                    pause = BACKOFF.after(pause);
+            let (reason, is_lasting) = match written {
+                Ok(()) => {
+                    pause = BACKOFF.initial;
+                    *self.dead_letter_failure.lock() = None;
+                    self.change(|machine, _| machine.archive(&letters, last));
                     continue;
                 }
+                Err(DeadLetterError::Permanent(reason)) if !self.must_keep_dead_letters() => {
+                    let first = letters.first;
+                    tracing::error!(%group, %partition, first, last, "records are archived without being written to the dead-letter queue: {reason}");
+                    self.change(|machine, _| machine.abandon(&letters, last));
+                    continue;
+                }
+                Err(DeadLetterError::Permanent(reason)) => (reason, true),
+                Err(DeadLetterError::Retriable(reason)) => (reason, pause >= BACKOFF.max),
+            };
+            if crate::retry_log::is_new("writing dead letters", &reason) {
+                tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
             }
-            self.change(|machine, _| machine.archive(&letters, last));
+            *self.dead_letter_failure.lock() = is_lasting.then_some(reason);
+            tokio::time::sleep(pause).await;
+            pause = BACKOFF.after(pause);
+            self.check_for_reset(Duration::ZERO).await;
         }
+        *self.dead_letter_failure.lock() = None;
+    }
+
+    fn must_keep_dead_letters(&self) -> bool {
+        let image = self.shared.image();
+        let name = image.group_setting(&self.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
+        name.is_some_and(|name| !name.is_empty())
+            && image.topic(self.at.topic_id).is_some_and(|topic| image.is_queue(&self.key.group, topic))
     }
 
     /// Writes as many dead letters as fit into one batch. Returns the outcome, and the last offset of the source
@@ -259,6 +279,9 @@ impl Driver {
                 // The dead-letter record is too large, so leave out the original key, value and headers. The
                 // `__dlq.errors.*` headers still give the original record's topic, partition and offset.
                 letter = compose(offset, None);
+                if crate::retry_log::is_new("copying a record to a dead-letter topic", &to.name) {
+                    tracing::warn!(group = %self.key.group, partition = %self.at, offset, "a dead letter lacks the record's key and value; raise max.message.bytes of {}", to.name);
+                }
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
                 last = offset - 1;

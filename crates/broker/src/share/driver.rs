@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{
-    DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SharePartition, WaitingSummary,
+    DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SessionEnd, SharePartition, WaitingSummary,
 };
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
+use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
-use raftsman_replica::{Clock, DataWaker, Isolation, ReplicaManager, ReplicaRole, SystemClock};
-use raftsman_settings::ShareBegin;
-use raftsman_types::{Counter, ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
+use raftsman_replica::{Clock, DataWaker, ReplicaManager, ReplicaRole, SystemClock};
+use raftsman_types::{Counter, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use super::abandoned::AbandonedRecords;
+use super::offsets::{EARLIEST, LATEST, first_offset, offset_at};
 use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
@@ -25,9 +27,6 @@ pub(super) const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long [`Driver::load`] waits, before it looks up the latest offset, for the high watermark to pass the records
 /// that were already acknowledged to producers.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
-/// Special timestamps of ListOffsets.
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 
 /// The resources that are shared by the [`Driver`]s of all share-partitions on this broker.
 pub(super) struct Shared {
@@ -42,9 +41,14 @@ pub(super) struct Shared {
     /// Counts the records that were deleted from the log while their delivery was still held back by a backoff, a delay
     /// or per-key ordering.
     pub removed: Counter,
+    pub abandoned: AbandonedRecords,
 }
 
 impl Shared {
+    pub fn image(&self) -> Arc<MetadataImage> {
+        self.dead_letters.peers.image()
+    }
+
     /// The partition's leader epoch, if this broker is its leader.
     pub fn leader_epoch(&self, at: TopicIdPartition) -> Option<LeaderEpoch> {
         let state = self.replicas.partition_state(at)?;
@@ -78,6 +82,8 @@ pub(crate) struct Driver {
     /// Whether the next write must first check for an offset reset. Set whenever the state may change although the group
     /// has no members. The coordinator cannot fence such a write if the group was deleted and its state epoch reused.
     pub(super) may_be_reset: AtomicBool,
+    /// Why dead letters cannot be written, unless the failure is brief.
+    pub(super) dead_letter_failure: Mutex<Option<String>>,
 }
 
 struct Inner {
@@ -170,6 +176,7 @@ impl Driver {
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
             may_be_reset: AtomicBool::new(false),
+            dead_letter_failure: Mutex::default(),
         });
         // The previous leader may have left records that still have to be written to the dead-letter topic. `react`
         // starts that write and runs after every change, so apply an empty change.
@@ -198,16 +205,23 @@ impl Driver {
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }
-        BeforeChange { now, readiness: machine.readiness(now, &inner.limits), removed: machine.removed_count() }
+        BeforeChange {
+            now,
+            readiness: machine.readiness(now, &inner.limits),
+            removed: machine.removed_count(&inner.limits),
+        }
     }
 
     /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
     /// the change and write dead letters.
     #[inline]
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
+        if let Some(abandoned) = inner.kept.machine_mut().take_abandoned() {
+            self.shared.abandoned.add(&self.shared.image(), (self.key.group.clone(), self.at), abandoned);
+        }
         let machine = inner.kept.machine();
         inner.budget.set_used(machine.passed_over_count(&inner.limits));
-        let records = machine.removed_count() - before.removed;
+        let records = machine.removed_count(&inner.limits) - before.removed;
         if records > 0 {
             self.shared.removed.add(records);
             tracing::warn!(group = %self.key.group, partition = %self.at, records, "retention or DeleteRecords removed waiting records before the share group finished them");
@@ -243,10 +257,10 @@ impl Driver {
     }
 
     /// Releases the records of a member whose session has ended.
-    pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits) {
+    pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits, end: SessionEnd) {
         self.inner.lock().waiting.remove(member);
         self.may_be_reset.store(true, Ordering::Relaxed);
-        self.change(|machine, now| machine.release(now, member, limits));
+        self.change(|machine, now| machine.release(now, member, limits, end));
     }
 
     /// Waits until the share coordinator has stored the state change with the sequence number `change`.
@@ -291,6 +305,12 @@ impl Driver {
         inner.kept.machine().may_wait(&inner.limits) || inner.kept.machine().waiting_count() > 0
     }
 
+    /// Reads the state machine, and the limits of the last fetch.
+    pub(super) fn view<T>(&self, look: impl FnOnce(&SharePartition, &Limits) -> T) -> T {
+        let inner = self.inner.lock();
+        look(inner.kept.machine(), &inner.limits)
+    }
+
     pub(super) fn has_waits(&self) -> bool {
         let inner = self.inner.lock();
         inner.kept.machine().has_waits(&inner.limits)
@@ -321,7 +341,12 @@ impl Driver {
     pub(super) async fn check_for_reset(&self, max_wait: Duration) -> Option<ErrorCode> {
         let request = Request { key: self.key.clone(), action: Action::Summarize };
         let confirmed = self.inner.lock().kept.confirmed();
-        match self.shared.states.ask(&request, max_wait).await {
+        let mut response = self.shared.states.ask(&request, max_wait).await;
+        if matches!(&response, Ok(Some(summary)) if confirmed.needs_batches(summary)) {
+            let action = Action::Read { leader_epoch: self.leader_epoch.0 };
+            response = self.shared.states.ask(&Request { action, ..request }, max_wait).await;
+        }
+        match response {
             Ok(Some(stored)) if !self.inner.lock().kept.was_reset(confirmed, &stored) => {}
             Ok(_) => {
                 self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
@@ -430,33 +455,4 @@ impl Driver {
     pub(super) fn is_leader(&self) -> bool {
         self.shared.leader_epoch(self.at) == Some(self.leader_epoch)
     }
-}
-
-async fn first_offset(
-    shared: &Shared,
-    at: TopicIdPartition,
-    leader_epoch: LeaderEpoch,
-    begins: ShareBegin,
-    latest: Offset,
-) -> Result<Offset, ErrorCode> {
-    match begins {
-        ShareBegin::Latest => Ok(latest),
-        ShareBegin::Earliest => offset_at(shared, at, leader_epoch, EARLIEST).await,
-        ShareBegin::Ago(ago) => {
-            let since =
-                shared.replicas.wall_time().0.saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)).max(0);
-            let found = offset_at(shared, at, leader_epoch, since).await?;
-            Ok(if found < 0 { latest } else { found })
-        }
-    }
-}
-
-async fn offset_at(
-    shared: &Shared,
-    at: TopicIdPartition,
-    leader_epoch: LeaderEpoch,
-    timestamp: i64,
-) -> Result<Offset, ErrorCode> {
-    let listed = shared.replicas.await_list_offset(at, timestamp, Isolation::ReadUncommitted, Some(leader_epoch)).await;
-    listed.map(|listed| listed.offset).map_err(|error| error.error_code())
 }

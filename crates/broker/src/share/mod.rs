@@ -7,13 +7,19 @@
 //! There is no timer per record. The next request or periodic check detects expired locks, backoffs and delays.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
-//! `session_partitions`, `settings`.
+//! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`.
 
+mod abandoned;
+mod backlog;
 mod connection;
 mod dead_letters;
 pub(crate) mod decoding;
 mod driver;
+mod findings;
 mod metrics;
+mod offsets;
+mod pace;
+mod progress;
 pub(crate) mod reading;
 mod session_partitions;
 pub(crate) mod sessions;
@@ -25,7 +31,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use raftsman_coordinator::share_partition::Limits;
+use raftsman_coordinator::share_partition::{Limits, SessionEnd};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, SystemClock};
@@ -35,10 +41,12 @@ use tokio::sync::OnceCell;
 
 use crate::config::ShareConfig;
 use crate::coordinator::ShareStateService;
+pub use backlog::Backlog;
 pub use connection::ShareConnection;
 pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::{LOAD_TIMEOUT, PreviousBackoffs, Shared};
+pub(crate) use findings::Finding;
 pub use metrics::AcknowledgedRecords;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
@@ -56,6 +64,9 @@ const IDLE_WITHOUT_BUDGET: Duration = Duration::from_secs(30);
 /// The [`Slot`] of an evicted driver is removed after this long without requests, since its group may have been deleted.
 const IDLE_AFTER_EVICTION: Duration = Duration::from_hours(48);
 
+/// A share group and a partition.
+type GroupPartition = (Str, TopicIdPartition);
+
 /// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
@@ -69,6 +80,7 @@ struct Inner {
     sessions: Sessions<SharedPartitions>,
     acknowledged: AcknowledgedRecords,
     slots: Mutex<Slots>,
+    backlogs: Mutex<HashMap<GroupPartition, backlog::Measurement>>,
 }
 
 struct Slots {
@@ -102,6 +114,7 @@ impl ShareService {
             tokio,
             waiting_total: Arc::default(),
             removed: Counter::default(),
+            abandoned: Default::default(),
         });
         let inner = Arc::new(Inner {
             config: config.clone(),
@@ -109,6 +122,7 @@ impl ShareService {
             sessions: Sessions::new(config.max_sessions),
             acknowledged: AcknowledgedRecords::default(),
             slots: Mutex::new(Slots { by_group: HashMap::new() }),
+            backlogs: Mutex::default(),
         });
         inner.shared.tokio.spawn(boxed(waiting::check_periodically(Arc::downgrade(&inner))));
         ShareService(inner)
@@ -207,11 +221,11 @@ impl ShareService {
         Ok(partitions)
     }
 
-    /// Ends a member's session and releases its acquired records without a backoff.
+    /// Ends a member's session and releases its acquired records.
     pub(crate) fn end(&self, group: &Str, member: &Str) {
         let member = Member { group: group.detached(), member: member.detached() };
         if self.0.sessions.remove(&member, None) {
-            self.release(&member, &self.limits(group).without_backoff());
+            self.release(&member, SessionEnd::Closed);
         }
     }
 
@@ -219,17 +233,18 @@ impl ShareService {
     /// the member has since started a newer session.
     fn abort(&self, member: &Member, id: u64) {
         if self.0.sessions.remove(member, Some(id)) {
-            self.release(member, &self.limits(&member.group));
+            self.release(member, SessionEnd::Lost);
         }
     }
 
     fn limits(&self, group: &str) -> Limits {
-        ShareGroupSettings::of(&self.0.shared.dead_letters.peers.image(), &self.0.config, group).limits
+        ShareGroupSettings::of(&self.0.shared.image(), &self.0.config, group).limits
     }
 
-    fn release(&self, member: &Member, limits: &Limits) {
+    fn release(&self, member: &Member, end: SessionEnd) {
+        let limits = self.limits(&member.group);
         for driver in self.drivers_of(&member.group) {
-            driver.release(&member.member, limits);
+            driver.release(&member.member, &limits, end);
         }
     }
 

@@ -7,6 +7,7 @@ use raftsman_types::TopicIdPartition;
 use tokio::time::Instant;
 
 use super::ShareGroupSettings;
+use super::pace::Pace;
 
 /// The maximum number of partitions in one share session.
 const MAX_PARTITIONS: usize = 100_000;
@@ -26,6 +27,8 @@ pub(crate) struct SessionPartitions {
     waiter: DataWaiter,
     /// The group's settings and the ACLs at the last fetch. If either changes, the next fetch reads every partition.
     terms: Option<(ShareGroupSettings, Acls)>,
+    pub pace: Pace,
+    pub has_read_queue: bool,
 }
 
 struct Entry {

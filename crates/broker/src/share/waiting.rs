@@ -57,8 +57,8 @@ impl ShareService {
         self.summarize(&self.loaded(group, at)?)
     }
 
-    fn summarize(&self, driver: &Arc<Driver>) -> Option<WaitingSummary> {
-        let image = self.0.shared.dead_letters.peers.image();
+    pub(super) fn summarize(&self, driver: &Arc<Driver>) -> Option<WaitingSummary> {
+        let image = self.0.shared.image();
         let settings = ShareGroupSettings::of(&image, &self.0.config, &driver.key.group);
         driver.waiting(settings.limits, settings.rules(&image, &driver.key.group, driver.at.topic_id))
     }
@@ -83,6 +83,9 @@ impl ShareService {
         let mut drivers = self.drivers();
         drivers.retain(|driver| driver.is_busy());
         stream::iter(drivers).for_each_concurrent(MAX_CONCURRENT_CHECKS, |driver| self.check_driver(driver)).await;
+        self.expire_backlogs(now);
+        let measured = self.0.backlogs.lock().keys().cloned().collect();
+        self.0.shared.abandoned.flush(&self.0.shared.image(), &measured);
         let mut slots = self.0.slots.lock();
         slots.sweep(now);
         if self.is_budget_exhausted() {
@@ -97,13 +100,13 @@ impl ShareService {
             machine.expire(now, &limits);
             machine.shorten_backoffs(now, &limits);
         });
-        if driver.has_waits() {
+        if driver.has_waits() || driver.view(|machine, _| machine.dead_letter_count() > 0) {
             driver.trim_to_log().await;
             driver.check_for_reset(Duration::ZERO).await;
         }
     }
 
-    fn is_budget_exhausted(&self) -> bool {
+    pub(super) fn is_budget_exhausted(&self) -> bool {
         self.0.shared.waiting_total.load(Ordering::Relaxed) >= MAX_WAITING_PER_BROKER
     }
 
@@ -112,7 +115,7 @@ impl ShareService {
         self.0.shared.waiting_total.fetch_add(MAX_WAITING_PER_BROKER, Ordering::Relaxed);
     }
 
-    fn drivers(&self) -> Vec<Arc<Driver>> {
+    pub(super) fn drivers(&self) -> Vec<Arc<Driver>> {
         let slots = self.0.slots.lock();
         slots.by_group.values().flatten().filter_map(|(_, slot)| slot.driver.get().cloned()).collect()
     }

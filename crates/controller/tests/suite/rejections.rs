@@ -209,6 +209,8 @@ fn settings() {
         let resources = vec![AlterConfigsResource { resource_type, resource_name: name.into(), configs }];
         AlterConfigsRequest { resources, validate_only: false }
     };
+    let dead_letters = "errors.deadletterqueue.topic.name";
+    let write = (Operation::Write, Resource::Topic("9000"));
     table! { world;
         [(AlterConfigs, T)], AlterConfigs 2 replace(2, "orders", "retention.ms") => |r| r.responses[0].error_code == 29;
         [(AlterConfigs, C)], AlterConfigs 2 replace(4, "", "log.retention.ms") => |r| r.responses[0].error_code == 31;
@@ -222,6 +224,17 @@ fn settings() {
             => |r| r.responses[0].error_code == 31;
         [(AlterConfigs, G)], IncrementalAlterConfigs 1 set(32, "readers", "consumer.heartbeat.interval.ms")
             => |r| r.responses[0].error_code == 30;
+        [write], AlterConfigs 2 replace(32, "readers", dead_letters) => |r| r.responses[0].error_code == 29;
+        [write], IncrementalAlterConfigs 1 set(32, "readers", dead_letters) => |r| r.responses[0].error_code == 29;
+    }
+    world.image.allow_all_but(CLIENT, &[]);
+    world.run(&world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(set(32, "readers", dead_letters))));
+    for key in [dead_letters, "share.heartbeat.interval.ms"] {
+        let request = world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(set(32, "readers", key)));
+        let (response, _) = decide(&mut world, CLIENT, &[write], &request);
+        let is_allowed =
+            matches!(&response, KafkaResponse::IncrementalAlterConfigs(r) if r.responses[0].error_code == 0);
+        assert!(is_allowed, "an existing dead-letter topic needs no permission: {response:?}");
     }
 }
 

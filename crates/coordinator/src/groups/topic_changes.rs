@@ -1,7 +1,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 
 /// The maximum length of `TopicChanges::names`. If it is exceeded, the list is cleared and all groups recheck their
@@ -11,7 +11,7 @@ const MAX_NAMES: usize = 10_000;
 /// Tracks recently changed topics, so that a group rechecks its topic metadata only if it reads a changed topic.
 #[derive(Debug, Default)]
 pub(super) struct TopicChanges {
-    /// The topics that were created or deleted, or whose partition count or replicas changed, oldest first.
+    /// The topics that were created or deleted, or whose partition count, replicas or settings changed, oldest first.
     names: Vec<Arc<str>>,
     /// For each group, how many entries of `names` it has already seen. A group that is not in the map has to recheck
     /// its topics.
@@ -21,7 +21,16 @@ pub(super) struct TopicChanges {
 impl TopicChanges {
     pub fn note(&mut self, before: &MetadataImage, after: &MetadataImage) {
         if !self.checked.is_empty() {
-            let changed = MetadataDelta::between(before, after).partitions.into_iter().filter(|changed| {
+            let delta = MetadataDelta::between(before, after);
+            // Settings decide whether a share group is a queue, which changes its assignment.
+            for resource in delta.configs {
+                match resource.resource_type {
+                    ConfigResourceType::Topic => self.names.push(resource.name),
+                    ConfigResourceType::Group => self.forget(&resource.name),
+                    _ => {}
+                }
+            }
+            let changed = delta.partitions.into_iter().filter(|changed| {
                 changed.before.as_ref().map(|old| &old.replicas) != changed.after.as_ref().map(|new| &new.replicas)
             });
             let mut names: Vec<Arc<str>> = changed.map(|changed| changed.topic).collect();

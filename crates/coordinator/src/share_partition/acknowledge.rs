@@ -1,6 +1,6 @@
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
-use super::{Limits, SharePartition, Status, given_up, released};
+use super::{Limits, SharePartition, Span, Status, given_up, released};
 
 /// The acknowledgement type of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +90,7 @@ impl SharePartition {
             }
         }
         for (first, last, kind) in batches.iter().flat_map(AcknowledgedBatch::ranges) {
-            self.transition(first, last, &|span| {
+            let next = |span: &Span| {
                 let Status::Acquired { member, .. } = &span.status else { return None };
                 Some(match kind {
                     Acknowledgement::Accept => Status::Acknowledged,
@@ -99,7 +99,11 @@ impl SharePartition {
                     Acknowledgement::Release => released(now, span, limits),
                     Acknowledgement::Renew => Status::Acquired { member: member.clone(), until: now + limits.lock },
                 })
-            });
+            };
+            match kind {
+                Acknowledgement::Reject | Acknowledgement::Release => self.fail(first, last, &next),
+                _ => self.transition(first, last, &next),
+            }
         }
         self.advance();
         Ok(())

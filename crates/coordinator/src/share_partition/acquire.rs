@@ -51,11 +51,11 @@ struct Acquisition {
 impl SharePartition {
     /// Returns `request` with `max_records` lowered to what the member may acquire. If `share.delivery.order` is `key`,
     /// a member gets at most an equal share of the available and acquired records. Otherwise one member could hold a
-    /// record of every key and leave the others idle.
+    /// record of every key and leave the others idle. In a queue, `max_records` is always a hard limit.
     pub fn limit_request<'a>(&mut self, limits: &Limits, request: AcquireRequest<'a>) -> AcquireRequest<'a> {
         let max_records = request.max_records.min(self.free_locks(limits));
         if !self.rules.is_ordered {
-            return AcquireRequest { max_records, ..request };
+            return AcquireRequest { max_records, is_strict: request.is_strict || self.may_wait(limits), ..request };
         }
         let allowance = *self.allowances.entry(request.member.detached()).or_insert(FIRST_ALLOWANCE);
         let deliverable = self.spans.count(Kind::Available) + self.spans.count(Kind::Acquired);

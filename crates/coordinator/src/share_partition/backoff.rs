@@ -15,6 +15,7 @@ impl SharePartition {
             (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))
         });
         let Some(previous) = previous else { return };
+        self.returns.clone_from(&previous.returns);
         for (first, known) in previous.spans.of_kind(Kind::Backoff).chain(previous.spans.of_kind(Kind::Available)) {
             self.transition(first, known.last, &|span| {
                 (span.status.is_waiting() && span.deliveries == known.deliveries).then(|| known.status.clone())

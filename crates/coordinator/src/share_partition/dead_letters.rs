@@ -1,6 +1,6 @@
 use raftsman_types::Offset;
 
-use super::{Kind, Limits, SharePartition, Status};
+use super::{Kind, Limits, SharePartition, Span, Status};
 
 /// Consecutive records that will not be redelivered, and must be written to the group's dead-letter topic (KIP-1191).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -12,7 +12,45 @@ pub struct DeadLetters {
     pub is_rejected: bool,
 }
 
+/// Records that were rejected or ran out of attempts, and got no dead letter. They are among `first..=last`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Abandoned {
+    pub records: u64,
+    pub first: Offset,
+    pub last: Offset,
+}
+
+impl Abandoned {
+    pub fn add_to(self, sum: &mut Option<Abandoned>) {
+        *sum = Some(sum.map_or(self, |sum| Abandoned {
+            records: sum.records + self.records,
+            first: sum.first.min(self.first),
+            last: sum.last.max(self.last),
+        }));
+    }
+}
+
 impl SharePartition {
+    /// Returns the records that were abandoned since the last call.
+    pub fn take_abandoned(&mut self) -> Option<Abandoned> {
+        self.abandoned.take()
+    }
+
+    /// Like `transition`, for records whose delivery has failed. Those that it finishes count as abandoned.
+    pub(super) fn fail(&mut self, first: Offset, last: Offset, next: &dyn Fn(&Span) -> Option<Status>) {
+        let before = self.spans.count(Kind::Finished);
+        self.transition(first, last, next);
+        let records = self.spans.count(Kind::Finished).abs_diff(before);
+        if records > 0 {
+            Abandoned { records, first, last }.add_to(&mut self.abandoned);
+        }
+    }
+
+    /// The number of records that must be written to the dead-letter topic.
+    pub fn dead_letter_count(&self) -> i64 {
+        self.spans.count(Kind::Archiving)
+    }
+
     /// The first range of records that must be written to the dead-letter topic.
     pub fn dead_letters(&self) -> Option<DeadLetters> {
         self.spans.first_of(Kind::Archiving).and_then(|(first, span)| match span.status {
@@ -25,11 +63,19 @@ impl SharePartition {
 
     /// Archives the records up to `last`, after they were written to the dead-letter topic.
     pub fn archive(&mut self, letters: &DeadLetters, last: Offset) {
-        self.transition(letters.first, last, &|span| {
-            matches!(span.status, Status::Archiving { .. }).then_some(Status::Archived)
-        });
+        self.transition(letters.first, last, &archived);
         self.advance();
     }
+
+    /// Archives the records up to `last` without dead letters.
+    pub fn abandon(&mut self, letters: &DeadLetters, last: Offset) {
+        self.fail(letters.first, last, &archived);
+        self.advance();
+    }
+}
+
+fn archived(span: &Span) -> Option<Status> {
+    matches!(span.status, Status::Archiving { .. }).then_some(Status::Archived)
 }
 
 /// Returns the status for a record that will not be redelivered: `Archiving` if the group has a dead-letter topic,

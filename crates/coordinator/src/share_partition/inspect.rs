@@ -149,9 +149,13 @@ impl SharePartition {
         }
         match self.rules.due(timestamp) {
             // The record is not due yet. Delay it unless it was delivered before, because then it was already due once.
-            Some(due) if due > self.wall => self.transition(first, last, &|span| {
-                (span.status == Status::Available && span.deliveries == 0).then_some(Status::Delayed(due))
-            }),
+            Some(due) if due > self.wall => {
+                let is_held = |(_, span): (Offset, &Span)| matches!(span.status, Status::Acquired { .. });
+                self.holds_early_records |= self.spans.overlapping(first..=last).any(is_held);
+                self.transition(first, last, &|span| {
+                    (span.status == Status::Available && span.deliveries == 0).then_some(Status::Delayed(due))
+                });
+            }
             due => self.latest_due = self.latest_due.max(due),
         }
         self.block_behind_keys(first, last);
@@ -173,7 +177,7 @@ impl SharePartition {
         }
     }
 
-    fn restart_inspection(&mut self) {
+    pub(super) fn restart_inspection(&mut self) {
         self.inspected = self.start;
         self.latest_due = None;
         // Clear the per-key queues only if delivery is not ordered by key. With ordering, a finished record must stay

@@ -23,11 +23,21 @@ pub struct KeptPartition {
 pub struct StoredPosition {
     start: Offset,
     has_finished_records: bool,
+    /// Whether any record is finished or has a failed attempt.
+    has_batches: bool,
 }
 
 impl StoredPosition {
-    fn new(start: Offset, finished_count: i32) -> StoredPosition {
-        StoredPosition { start, has_finished_records: finished_count > 0 }
+    fn new(start: Offset, finished_count: i32, batches: &[StateBatch]) -> StoredPosition {
+        let has_finished_records = finished_count > 0;
+        let has_batches = has_finished_records || batches.iter().any(|batch| batch.last >= start);
+        StoredPosition { start, has_finished_records, has_batches }
+    }
+
+    /// Whether only the state's batches can tell if it was reset. A summary from another broker has none.
+    pub fn needs_batches(self, summary: &Stored) -> bool {
+        let summarized = StoredPosition::new(summary.start, summary.finished_count, &summary.batches);
+        summarized < self && StoredPosition { has_batches: true, ..summarized } == self
     }
 }
 
@@ -54,9 +64,9 @@ impl KeptPartition {
         let lacks_any = stored.start > latest || there != stored.batches;
         let machine = SharePartition::load(start, &there, limits)?;
         let state_epoch = stored.state_epoch;
+        let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count }, &there);
         let (finished_count, batches) = if lacks_any { (-1, there) } else { (0, Vec::new()) };
         let change = Change { state_epoch, leader_epoch, start, finished_count, batches };
-        let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count });
         let kept = KeptPartition {
             machine,
             state_epoch,
@@ -105,7 +115,7 @@ impl KeptPartition {
             finished_count: self.machine.finished_count(),
             batches: self.unstored_batches(),
         };
-        self.sent = StoredPosition::new(change.start, change.finished_count);
+        self.sent = StoredPosition::new(change.start, change.finished_count, &change.batches).max(self.confirmed);
         self.is_writing.then_some((changes, change))
     }
 
@@ -132,7 +142,7 @@ impl KeptPartition {
     pub fn was_reset(&self, confirmed: StoredPosition, stored: &Stored) -> bool {
         stored.state_epoch != self.state_epoch
             || stored.start > self.machine.start()
-            || StoredPosition::new(stored.start, stored.finished_count) < confirmed
+            || StoredPosition::new(stored.start, stored.finished_count, &stored.batches) < confirmed
     }
 
     pub fn has_stored(&self, change: u64) -> bool {

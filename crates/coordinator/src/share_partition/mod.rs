@@ -19,11 +19,13 @@
 
 mod acknowledge;
 mod acquire;
+mod backlog;
 mod backoff;
 mod dead_letters;
 mod inspect;
 mod kept;
 mod keys;
+mod release;
 mod spans;
 #[cfg(test)]
 mod tests;
@@ -37,12 +39,14 @@ use raftsman_types::{ErrorCode, MonotonicTime, Offset, WallTime};
 
 pub use acknowledge::{AcknowledgedBatch, Acknowledgement};
 pub use acquire::{AcquireRequest, Acquired, BatchRange};
+pub use backlog::{DueRecord, OffsetRanges, OldestDueSearch};
 use backoff::released;
-pub use dead_letters::DeadLetters;
 use dead_letters::given_up;
+pub use dead_letters::{Abandoned, DeadLetters};
 pub use inspect::{DeliveryRules, InspectedRecords, Inspection};
 pub use kept::{KeptPartition, StoredPosition};
 use keys::KeyQueues;
+pub use release::SessionEnd;
 use spans::{Kind, Span, Spans, Status};
 pub use waiting::{Readiness, WaitingSummary};
 
@@ -84,12 +88,6 @@ impl Limits {
         backoff: Duration::ZERO,
         max_backoff: Duration::from_secs(300),
     };
-
-    /// Returns these limits without a retry backoff. Used to release the records of a member that closes its session,
-    /// because closing a session is not a failed delivery.
-    pub fn without_backoff(self) -> Limits {
-        Limits { backoff: Duration::ZERO, ..self }
-    }
 }
 
 /// A share group's delivery state in one partition: which records are available, acquired, waiting or finished.
@@ -117,7 +115,14 @@ pub struct SharePartition {
     /// A delayed record must not be delivered before its due time. This is the latest due time among the records
     /// already treated as due. If the wall clock is set back before it, the records' due times are checked again.
     latest_due: Option<WallTime>,
-    removed: u64,
+    /// Whether the clock went back behind the due time of an acquired record.
+    holds_early_records: bool,
+    /// How often each record was the first that a member held when it closed its session.
+    returns: BTreeMap<Offset, u8>,
+    /// The number of unfinished records that were deleted from the log: those that waited, and the available ones.
+    removed_waiting: u64,
+    removed_available: u64,
+    abandoned: Option<Abandoned>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -197,21 +202,10 @@ impl SharePartition {
                 && let Some(deadline) = span.status.deadline().filter(|deadline| *deadline <= now)
             {
                 let status = if kind == Kind::Acquired { released(deadline, span, limits) } else { Status::Available };
-                self.transition(first, span.last, &|_| Some(status.clone()));
+                self.fail(first, span.last, &|_| Some(status.clone()));
                 self.advance();
             }
         }
-    }
-
-    /// Releases all records that `member` has acquired, after the member has left or its session was lost.
-    pub fn release(&mut self, now: MonotonicTime, member: &Str, limits: &Limits) {
-        self.allowances.remove(member);
-        let held = self.spans.of_kind(Kind::Acquired).filter(|(_, span)| span.status.is_held_by(member));
-        let held: Vec<(Offset, Offset)> = held.map(|(first, span)| (first, span.last)).collect();
-        for (first, last) in held {
-            self.transition(first, last, &|span| Some(released(now, span, limits)));
-        }
-        self.advance();
     }
 
     /// Whether any member holds records.
@@ -220,6 +214,7 @@ impl SharePartition {
     }
 
     /// Whether a delivery delay, ordering by key or a retry backoff is configured, so that records can be waiting.
+    /// Such a share partition is a *queue*.
     pub fn may_wait(&self, limits: &Limits) -> bool {
         self.rules.needs_inspection() || !limits.backoff.is_zero()
     }
@@ -228,20 +223,16 @@ impl SharePartition {
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
             self.extend_to(log_start - 1);
-            let before = self.possibly_waiting_count();
+            let waiting = self.waiting_count() + self.spans.count(Kind::Archiving);
+            let available = self.spans.count(Kind::Available);
             self.spans.clear(self.start, log_start - 1);
-            self.removed += before.abs_diff(self.possibly_waiting_count());
+            self.removed_waiting += waiting.abs_diff(self.waiting_count() + self.spans.count(Kind::Archiving));
+            self.removed_available += available.abs_diff(self.spans.count(Kind::Available));
             self.record_change(ChangedRange { first: self.start, last: log_start - 1, is_finished: true });
             self.start = log_start;
             self.log_start = log_start;
             self.advance();
         }
-    }
-
-    /// The number of waiting records. With a delay or key order, it includes the available records, because the leader
-    /// may not have read their due times and keys yet.
-    fn possibly_waiting_count(&self) -> i64 {
-        self.waiting_count() + if self.rules.needs_inspection() { self.spans.count(Kind::Available) } else { 0 }
     }
 
     /// The last offset that fits within [`MAX_UNFINISHED`]. A large batch may exceed the other limits, but not this one.

@@ -1,5 +1,6 @@
 //! Reports a share partition's waiting records, and when members should fetch again.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use raftsman_types::{MonotonicTime, Offset, WallTime};
@@ -28,7 +29,7 @@ pub struct WaitingSummary {
     /// the log for deliverable records.
     pub is_limit_reached: bool,
     /// The number of waiting records that were deleted from the log since the leader loaded the share partition.
-    /// With a delay or key order, all deleted offsets count unless they were acquired or finished.
+    /// In a queue, all deleted offsets count unless they were acquired or finished.
     pub removed: u64,
 }
 
@@ -89,9 +90,11 @@ impl SharePartition {
 
     /// Whether unloading the share partition could affect when records are delivered. True if any record is waiting.
     /// Also true if a retry backoff is configured and records are available, because a reload might restart their
-    /// backoff.
+    /// backoff, and if a closing member has returned an unfinished record.
     pub fn has_waits(&self, limits: &Limits) -> bool {
-        self.waiting_count() > 0 || !limits.backoff.is_zero() && self.spans.count(Kind::Available) > 0
+        self.waiting_count() > 0
+            || (!limits.backoff.is_zero() || self.returns.range(self.start..).next().is_some())
+                && self.spans.count(Kind::Available) > 0
     }
 
     pub fn has_running_backoff(&self) -> bool {
@@ -99,8 +102,21 @@ impl SharePartition {
     }
 
     /// See [`WaitingSummary::removed`].
-    pub fn removed_count(&self) -> u64 {
-        self.removed
+    pub fn removed_count(&self, limits: &Limits) -> u64 {
+        self.removed_waiting + if self.may_wait(limits) { self.removed_available } else { 0 }
+    }
+
+    /// The records that wait for their due time.
+    pub fn delayed(&self) -> impl Iterator<Item = (Range<Offset>, WallTime)> {
+        self.spans.of_kind(Kind::Delayed).filter_map(|(first, span)| match span.status {
+            Status::Delayed(due) => Some((first..span.last + 1, due)),
+            _ => None,
+        })
+    }
+
+    /// The first offset that the leader has not read for the group.
+    pub fn first_unread(&self) -> Offset {
+        self.end.min(self.acquirable_end()).max(self.start)
     }
 
     pub fn waiting(&self, now: MonotonicTime, wall: WallTime, limits: &Limits) -> WaitingSummary {
@@ -122,7 +138,7 @@ impl SharePartition {
             next_due: wait_ms.map(|wait_ms| WallTime(wall.0.saturating_add(wait_ms))),
             blocking_offset,
             is_limit_reached,
-            removed: self.removed,
+            removed: self.removed_count(limits),
         }
     }
 

@@ -3,7 +3,7 @@ use raftsman_types::Offset;
 /// Kafka's codes for delivery states, in requests and records.
 pub(crate) const AVAILABLE: i8 = 0;
 pub const ACKNOWLEDGED: i8 = 2;
-pub(crate) const ARCHIVING: i8 = 3;
+pub const ARCHIVING: i8 = 3;
 pub const ARCHIVED: i8 = 4;
 
 /// A range of records with the same delivery state and count, as the share coordinator stores it.

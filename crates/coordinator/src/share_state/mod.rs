@@ -19,6 +19,7 @@ mod record;
 pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,8 +29,8 @@ use raftsman_types::{ErrorCode, Offset, TopicId, Uuid};
 use rand::Rng;
 
 use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, Priority, RequestId};
-pub use batch::{ACKNOWLEDGED, ARCHIVED, StateBatch};
-pub(crate) use batch::{ARCHIVING, AVAILABLE};
+pub(crate) use batch::AVAILABLE;
+pub use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
 pub use record::{Record, Update, Value};
 
 /// How long to wait after loading before removing the state of deleted topics. The delay lets this broker's metadata
@@ -63,6 +64,16 @@ pub struct Stored {
     /// The batches that ShareUpdate records have changed since the last snapshot. They are already merged into
     /// `batches`. `None` if there was no update.
     pub updates: Option<Vec<StateBatch>>,
+}
+
+impl Stored {
+    /// The acknowledged and archived records from `start` on, in order. No two ranges are adjacent.
+    pub fn finished_ranges(&self) -> Vec<Range<Offset>> {
+        let mut batches = self.batches.clone();
+        batches.retain(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED) && batch.last >= self.start);
+        let runs = batches.chunk_by(|a, b| a.last == b.first - 1);
+        runs.map(|run| run[0].first.max(self.start)..run[run.len() - 1].last.saturating_add(1)).collect()
+    }
 }
 
 /// The state before the first write.

@@ -131,7 +131,10 @@ macro_rules! for_each_request {
             resume_deletion::ResumeDeletionRequest,
             describe_integrity::DescribeIntegrityRequest,
             verify_replicas::VerifyReplicasRequest,
+            report_share_progress::ReportShareProgressRequest,
             skip_corrupt_records::SkipCorruptRecordsRequest,
+            describe_quarantine::DescribeQuarantineRequest,
+            read_quarantine::ReadQuarantineRequest,
             alter_maintenance::AlterMaintenanceRequest,
         }
     };

@@ -1,12 +1,39 @@
 use raftsman_broker::api::BrokerState;
+use raftsman_types::TopicIdPartition;
 
 use super::page::{Label, Page};
 use super::table::*;
 
 pub(super) fn write(page: &mut Page, broker: &BrokerState) {
+    backlogs(page, broker);
     share_partitions(page, broker);
     page.value(&SHARE_WAITING_REMOVED, broker.share.removed_waiting_records());
     delayed_consumers(page, broker);
+}
+
+fn backlogs(page: &mut Page, broker: &BrokerState) {
+    let image = broker.metadata.load();
+    let labels = |group: &str, at: TopicIdPartition| {
+        let topic = &image.topic(at.topic_id)?.name;
+        let is_selected = broker.config.lag_groups.matches(group) && broker.config.lag_topics.matches(topic);
+        is_selected.then(|| Page::labels(&SHARE_BACKLOG, [Label::Text(group), Label::Text(topic), at.partition.into()]))
+    };
+    let all = broker.share.backlogs().into_iter();
+    let labelled = Vec::from_iter(all.filter_map(|(group, at, backlog)| Some((labels(&group, at)?, backlog))));
+    for (labels, backlog) in &labelled {
+        page.sample_of(&SHARE_BACKLOG, labels, backlog.records);
+    }
+    for (labels, age) in labelled.iter().filter_map(|(labels, backlog)| Some((labels, backlog.oldest_due_age?))) {
+        page.sample_of(&SHARE_OLDEST_DUE, labels, age.as_secs_f64());
+    }
+    for (labels, backlog) in &labelled {
+        page.sample_of(&SHARE_PENDING_DEAD_LETTERS, labels, backlog.pending_dead_letters);
+    }
+    for ((group, at), records) in broker.share.abandoned_records() {
+        if let Some(labels) = labels(&group, at) {
+            page.sample_of(&SHARE_ABANDONED, &labels, records);
+        }
+    }
 }
 
 fn share_partitions(page: &mut Page, broker: &BrokerState) {

@@ -299,6 +299,16 @@ metrics! {
             "Memory used by cached and in-flight reads from object storage, limited by `remote.cache.bytes`.";
     }
     "Queues" {
+        SHARE_BACKLOG = Gauge "raftsman_share_backlog_records" ["group", "topic", "partition"]
+            "Records that a share group has not finished, including running and scheduled ones. The partition leader \
+             measures them every 5 seconds, also if the group has no members.";
+        SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
+            "How long the first unfinished record that is due has been due, by its timestamp. 0 if no record is due, \
+             and absent while unknown.";
+        SHARE_PENDING_DEAD_LETTERS = Gauge "raftsman_share_pending_dead_letters" ["group", "topic", "partition"]
+            "Failed records that are not in the dead-letter topic yet.";
+        SHARE_ABANDONED = Counter "raftsman_share_abandoned_records_total" ["group", "topic", "partition"]
+            "Records that were rejected or ran out of attempts, and got no dead letter.";
         SHARE_WAITING = Gauge "raftsman_share_waiting_records" ["group", "topic", "partition", "reason"]
             "Records that a share group has passed over, because of a `backoff`, a `delay`, or an unfinished record \
              with the same `key`. The partition leader reports them once a member has fetched from it.";

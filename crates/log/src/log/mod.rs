@@ -43,7 +43,7 @@ pub use journalling::{GroupTicket, JournalTicket};
 pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use reading::{ReadData, Transfer};
 pub use recovery::Recovery;
-pub use retention::{DeletedSegments, SEGMENTS_PER_STEP, SegmentSpan};
+pub use retention::{DeletedSegments, RetentionHold, SEGMENTS_PER_STEP, SegmentSpan};
 pub use scrubbing::{ScrubVerdict, SegmentScrub};
 pub use timestamps::{LargestTimestamp, SegmentScan, SegmentTime, TimestampLookup};
 

@@ -33,6 +33,17 @@ pub struct SegmentSpan {
     pub is_active: bool,
 }
 
+/// A segment with a future timestamp that keeps `retention.ms` from deleting itself and later segments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RetentionHold {
+    /// How far the timestamp is in the future.
+    pub ahead_ms: i64,
+    /// The offsets and the size of the segments that would otherwise have expired.
+    pub start: Offset,
+    pub end: Offset,
+    pub bytes: u64,
+}
+
 impl Log {
     /// Returns the segments that have records from `offset` on, the oldest first.
     ///
@@ -94,6 +105,37 @@ impl Log {
         let rolled = self.roll(self.log_end_offset, now);
         self.take_offline_unless_transient(rolled)?;
         Ok(true)
+    }
+
+    /// Returns what a future timestamp keeps beyond `retention.ms`, if that is more than the timestamp's own segment.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn retention_hold(&self, now: WallTime) -> Result<Option<RetentionHold>, ReadError> {
+        if self.config.retention_ms < 0 || self.config.is_tiered {
+            return Ok(None);
+        }
+        let mut hold: Option<RetentionHold> = None;
+        let mut is_holding_others = false;
+        for (segment, next) in self.segments.iter().zip(self.segments.iter().skip(1)) {
+            let newest = segment.newest(&self.storage)?;
+            let end = next.base_offset;
+            if hold.is_none() && newest > now.0 {
+                let start = segment.base_offset.max(self.log_start_offset);
+                hold = Some(RetentionHold { ahead_ms: newest.saturating_sub(now.0), start, end, bytes: segment.size });
+                continue;
+            }
+            let written = if newest > now.0 { segment.modified(&self.storage)? } else { newest };
+            if now.0.saturating_sub(written) <= self.config.retention_ms {
+                break;
+            }
+            if let Some(hold) = &mut hold {
+                hold.end = end;
+                hold.bytes += segment.size;
+                is_holding_others = true;
+            }
+        }
+        Ok(hold.filter(|_| is_holding_others))
     }
 
     fn delete_due(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, StorageError> {

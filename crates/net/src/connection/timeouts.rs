@@ -63,7 +63,8 @@ impl Connection {
         // A client that waits for a response, or is throttled, is not idle.
         let waits = !self.pipeline.is_empty() || self.pipeline.muted_until().is_some();
         let idle_since = if waits && self.output.is_empty() { Instant::now() } else { self.last_progress };
-        let mut earliest = (idle_since + config.connections_max_idle, End::Idle(config.connections_max_idle));
+        let max_idle = config.connections_max_idle.max(self.dispatcher.min_idle_timeout());
+        let mut earliest = (idle_since + max_idle, End::Idle(max_idle));
         let mut at_latest = |deadline: Instant, end: End| {
             if deadline < earliest.0 {
                 earliest = (deadline, end);

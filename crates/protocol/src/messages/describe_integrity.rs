@@ -71,6 +71,8 @@ pub struct DescribeIntegrityResponse {
     pub quarantined_paths: Vec<Str>,
     /// Version 0, tag 0.
     pub budgets: Vec<DescribedBudget>,
+    /// Version 0, tag 5.
+    pub findings: Vec<DescribedFinding>,
 }
 
 impl Default for DescribeIntegrityResponse {
@@ -91,6 +93,7 @@ impl Default for DescribeIntegrityResponse {
             quarantined_bytes: 0,
             quarantined_paths: Vec::new(),
             budgets: Vec::new(),
+            findings: Vec::new(),
         }
     }
 }
@@ -117,11 +120,13 @@ impl Message for DescribeIntegrityResponse {
             quarantined_bytes: r.i64()?,
             quarantined_paths: r.array(true, 1, |r| r.string(true))?,
             budgets: Vec::new(),
+            findings: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.budgets = r.array(true, 23, |r| DescribedBudget::decode(r, version))?,
+                5 => value.findings = r.array(true, 3, |r| DescribedFinding::decode(r, version))?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -146,9 +151,13 @@ impl Message for DescribeIntegrityResponse {
         w.i64(self.quarantined_bytes);
         w.array(&self.quarantined_paths, true, |w, value| w.string(value, true))?;
         let has_budgets = !self.budgets.is_empty();
-        w.uvarint(u32::from(has_budgets));
+        let has_findings = !self.findings.is_empty();
+        w.uvarint(u32::from(has_budgets) + u32::from(has_findings));
         if has_budgets {
             w.tagged_field(0, |w| w.array(&self.budgets, true, |w, value| value.encode(w, version)))?;
+        }
+        if has_findings {
+            w.tagged_field(5, |w| w.array(&self.findings, true, |w, value| value.encode(w, version)))?;
         }
         Ok(())
     }
@@ -255,6 +264,30 @@ impl DescribedBudget {
         w.string(&self.principal, true)?;
         w.string(&self.client_id, true)?;
         w.string(&self.client_address, true)?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeIntegrityResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DescribedFinding {
+    /// Version 0.
+    pub blocks_queue: bool,
+    /// Version 0.
+    pub message: Str,
+}
+
+impl DescribedFinding {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { blocks_queue: r.bool()?, message: r.string(true)? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.bool(self.blocks_queue);
+        w.string(&self.message, true)?;
         w.uvarint(0);
         Ok(())
     }

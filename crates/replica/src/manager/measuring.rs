@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use raftsman_log::RetentionHold;
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{Histogram, TopicIdPartition};
 
@@ -52,6 +53,13 @@ impl ReplicaManager {
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
         let responds = |partition: &Arc<Partition>| !partition.directory().is_write_stuck();
         self.inner.replicas().iter().filter(|partition| responds(partition)).filter_map(|p| p.measure()).collect()
+    }
+
+    /// Lists the led partitions whose retention a future timestamp holds up. Blocks like [`measure`](Self::measure).
+    pub fn retention_holds(&self) -> Vec<(TopicIdPartition, RetentionHold)> {
+        let replicas = self.inner.replicas();
+        let responsive = replicas.iter().filter(|partition| !partition.directory().is_write_stuck());
+        responsive.filter_map(|partition| Some((partition.at, partition.retention_hold()?))).collect()
     }
 
     /// Returns what the metadata says about this broker's partitions.

@@ -1,6 +1,6 @@
 use std::ops::Range;
 
-use raftsman_log::{ColdRead, ReadError};
+use raftsman_log::{ColdRead, ReadError, RetentionHold};
 use raftsman_records::{ConsumerLag, ScannedLag};
 use raftsman_types::Offset;
 
@@ -33,6 +33,18 @@ impl Partition {
             compaction: self.compaction_backlog(&state),
             led_until: matches!(state.role, Role::Leader(_)).then_some(state.high_watermark),
             lag: matches!(state.role, Role::Follower(_)).then(|| (state.high_watermark - end).max(0)),
+        })
+    }
+
+    /// What a future timestamp keeps beyond `retention.ms`, if this replica leads.
+    pub fn retention_hold(&self) -> Option<RetentionHold> {
+        let state = self.state.lock();
+        if state.availability != Availability::Online || !matches!(state.role, Role::Leader(_)) {
+            return None;
+        }
+        state.log.retention_hold(self.core.wall_time()).unwrap_or_else(|error| {
+            tracing::warn!(partition = %self.name(), "cannot read the age of the segments: {error}");
+            None
         })
     }
 

@@ -133,7 +133,7 @@ mod tests {
             ("group.share.assignment.interval.ms", "0"),
             ("share.coordinator.state.topic.replication.factor", "3"),
         ]);
-        assert_eq!(set.record_lock, Bounded { default_ms: 5_000, min_ms: 5_000, max_ms: 60_000 });
+        assert_eq!(set.record_lock, Bounded { default_ms: 5_000, min_ms: 5_000, max_ms: 3_600_000 });
         assert_eq!(set.groups.assignment_interval.default_ms, 0);
         assert_eq!(set.record_locks, Limit { default: 200, min: 100, max: 4_000 });
         assert_eq!((set.topic_replication_factor, set.topic_min_insync_replicas), (3, 2));

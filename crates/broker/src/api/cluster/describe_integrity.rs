@@ -36,7 +36,8 @@ pub async fn handle(
     let hidden = topics.filter(|topic| !ctx.permits(Operation::Describe, Resource::Topic(&topic.name)));
     let ages: Option<Vec<Duration>> = scrub.directories.iter().map(|directory| directory.age).collect();
     let millis = |duration: Option<Duration>| duration.map_or(-1, |duration| duration.as_millis() as i64);
-    let quarantined = status.quarantine.iter().take(MAX_LISTED);
+    let visible = status.quarantine.iter().filter(|it| ctx.permits(Operation::Describe, Resource::Topic(&it.topic)));
+    let quarantined = visible.take(MAX_LISTED);
     Ok(DescribeIntegrityResponse {
         node_id: ctx.state.config.node_id.0,
         hidden_topics: hidden.count() as i32,
@@ -46,11 +47,12 @@ pub async fn handle(
         found_count: status.found as i64,
         repaired_count: status.repaired as i64,
         corrupt_count: status.findings.len() as i32,
-        corrupt_ranges: status.findings.iter().take(MAX_LISTED).map(describe).collect(),
+        corrupt_ranges: status.findings.iter().take(MAX_LISTED).map(|it| describe(ctx, it)).collect(),
         quarantined_count: status.quarantine.len() as i32,
         quarantined_bytes: status.quarantine.iter().map(|entry| entry.bytes as i64).sum(),
         quarantined_paths: quarantined.map(|entry| entry.path.display().to_string().into()).collect(),
         budgets: describe_budgets(ctx),
+        findings: super::findings::describe(ctx).await?,
         ..Default::default()
     })
 }
@@ -86,14 +88,15 @@ fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
     memory.chain(partitions).collect()
 }
 
-fn describe(finding: &Corruption) -> DescribedCorruption {
+fn describe(ctx: &Context, finding: &Corruption) -> DescribedCorruption {
+    let is_visible = ctx.permits(Operation::Describe, Resource::Topic(&finding.topic));
     let (start_offset, end_offset) = finding.offsets.as_ref().map_or((-1, -1), |offsets| (offsets.start, offsets.end));
     DescribedCorruption {
-        topic: Str::copy_from(&finding.topic),
+        topic: Str::copy_from(if is_visible { &finding.topic } else { "(hidden)" }),
         partition: finding.at.partition,
         start_offset,
         end_offset,
         is_unrecoverable: finding.is_unrecoverable,
-        message: Str::copy_from(&finding.message),
+        message: Str::copy_from(if is_visible { &finding.message } else { "you may not describe this topic" }),
     }
 }

@@ -48,9 +48,12 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is not a share group, or is unavailable. Delete nothing, and report no error. The
-        // caller asks the group coordinator to delete the group next, and gets any error from that request.
-        Ok(_) | Err(_) => return ErrorCode::None,
+        // The deletion must fail in these cases too. If the last member left or the coordinator finished loading before
+        // the caller's next request, the state would outlive the group.
+        Ok(_) => return ErrorCode::NonEmptyGroup,
+        Err(error) if error.is_retriable() => return error,
+        // The group is not a share group. The caller gets any error when it asks the coordinator to delete the group.
+        Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {
         let error = delete_partitions(ctx, group, topic, &partitions).await;

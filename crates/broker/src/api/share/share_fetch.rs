@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use futures::{StreamExt, stream};
-use raftsman_coordinator::share_partition::{AcquireRequest, Acquired};
+use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, DeliveryRules};
 use raftsman_net::Reservation;
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -25,11 +25,15 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context, HandlerResponse};
 use crate::share::{AcquiredBatches, FINAL, FIRST, PartitionFetch, SessionPartitions, ShareGroupSettings};
+use crate::telemetry::is_librdkafka;
 
 /// The `share_acquire_mode` value that makes `max_records` a strict limit (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
 /// The backoff before a partition is read again after its share coordinator was unavailable.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
+/// librdkafka fetches from one broker at a time, and a queue's worker has partitions on all of them. A broker without
+/// jobs keeps such a worker for only this long, because the worker may have jobs on the next broker.
+const MAX_WAIT_IN_TURN: Duration = Duration::from_millis(50);
 /// The maximum number of share partitions that one request loads concurrently.
 const MAX_LOADING: usize = 256;
 
@@ -212,7 +216,7 @@ struct Fetch<'a> {
 
 impl Fetch<'_> {
     /// Reads until there are records or errors to return, or the deadline has passed.
-    async fn read_until(&mut self, deadline: Instant, quota_bytes: usize) {
+    async fn read_until(&mut self, mut deadline: Instant, quota_bytes: usize) {
         self.partitions.use_terms(self.settings, &self.ctx.state.metadata.load().acls);
         loop {
             self.partitions.collect_due(Instant::now());
@@ -224,11 +228,19 @@ impl Fetch<'_> {
             if lacks_memory && await_memory(self.memory, deadline).await {
                 continue;
             }
+            if self.results.is_empty() && self.partitions.has_read_queue && self.visits_brokers_in_turn() {
+                deadline = deadline.min(Instant::now() + MAX_WAIT_IN_TURN);
+            }
             if !self.results.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
                 return;
             }
             self.partitions.wait(deadline).await;
         }
+    }
+
+    fn visits_brokers_in_turn(&self) -> bool {
+        self.ctx.state.metadata.load().brokers.len() > 1
+            && self.ctx.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
     }
 
     /// Acquires records from each partition that may have new records, until the response is full. If a partition's
@@ -241,7 +253,10 @@ impl Fetch<'_> {
         let mut bytes = 0;
         let mut space = i64::from(request.max_records);
         let mut is_full = false;
+        let max_jobs = self.partitions.pace.limit(Instant::now(), self.settings.limits.lock);
+        let mut jobs = 0;
         while space > 0
+            && jobs < max_jobs
             && !is_full
             && (bytes == 0 || bytes < max_bytes)
             && let Some(at) = self.partitions.take_due()
@@ -249,13 +264,20 @@ impl Fetch<'_> {
             // `take_due` has removed the partition from the queue of partitions to read. Put it back before the read,
             // so that the next request still reads it if this request is cancelled meanwhile.
             self.partitions.look_again(at, Some(Duration::ZERO));
-            match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes).await {
+            let rules = self.settings.rules(&ctx.state.metadata.load(), self.group, at.topic_id);
+            let is_queue = rules.needs_inspection() || !self.settings.limits.backoff.is_zero();
+            self.partitions.has_read_queue |= is_queue;
+            let is_paced = is_queue && request.share_acquire_mode != RECORD_LIMIT;
+            let max_records = if is_paced { space.min(max_jobs - jobs) } else { space };
+            match self.read_one(at, rules, max_records, max_bytes.saturating_sub(bytes), bytes).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
                     is_full = batches.is_response_full;
                     if !batches.acquired.is_empty() {
                         bytes += batches.bytes();
                         space -= batches.count();
+                        jobs += if is_paced { batches.count() } else { 0 };
+                        ctx.share.record_lock(self.settings.limits.lock);
                         ctx.state.replicas.count_sent(at, batches.bytes());
                         self.results.insert(at, Ok(batches));
                     } else if is_full {
@@ -268,12 +290,14 @@ impl Fetch<'_> {
                 },
             }
         }
+        self.partitions.pace.record_delivery(Instant::now(), jobs);
         (bytes, is_full)
     }
 
     async fn read_one(
         &mut self,
         at: TopicIdPartition,
+        rules: DeliveryRules,
         max_records: i64,
         max_bytes: usize,
         response_bytes: usize,
@@ -292,7 +316,6 @@ impl Fetch<'_> {
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
         let driver = self.ctx.state.share.partition(self.group, at, self.settings).await?;
-        let rules = self.settings.rules(&self.ctx.state.metadata.load(), self.group, at.topic_id);
         let quotas = &self.ctx.quotas;
         let fetch =
             PartitionFetch { settings: self.settings, rules, request: acquire, max_bytes, response_bytes, quotas };

@@ -12,7 +12,6 @@ use raftsman_protocol::messages::describe_share_group_offsets::{
 use raftsman_types::TopicIdPartition;
 
 use crate::api::Context;
-use crate::share::ShareGroupSettings;
 
 const VERSION: i16 = 1;
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -20,8 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Whether records can be held back: the group has a retry backoff or key order, or the topic has a delivery delay.
 pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> bool {
     let image = ctx.state.metadata.load();
-    let settings = ShareGroupSettings::of(&image, &ctx.state.config.share, group_id);
-    settings.rules(&image, group_id, at.topic_id).needs_inspection() || !settings.limits.backoff.is_zero()
+    image.topic(at.topic_id).is_some_and(|topic| image.is_queue(group_id, topic))
 }
 
 /// Describes the group's waiting records in a partition. Returns `None` unless this broker leads the partition and has
@@ -53,7 +51,7 @@ pub(super) async fn ask_leader(
     let topic =
         DescribeShareGroupOffsetsRequestTopic { topic_name: topic_name.clone(), partitions: vec![at.partition] };
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: group_id.clone(), topics: Some(vec![topic]) };
-    let request = DescribeShareGroupOffsetsRequest { groups: vec![group], only_waiting: true };
+    let request = DescribeShareGroupOffsetsRequest { groups: vec![group], only_waiting: true, ..Default::default() };
     let mut response = ctx.state.transactions.peers().ask(leader, &request, VERSION, TIMEOUT).await.ok()?;
     Some(response.groups.pop()?.topics.pop()?.partitions.pop()?.waiting)
 }

@@ -127,7 +127,9 @@ impl SoleBroker {
 
     /// Adds a second replica and sets the ISR.
     pub fn add_follower(&mut self, isr: &[i32]) {
-        self.image.brokers.insert(BrokerId(2), broker(2, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]));
+        let mut follower = broker(2, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]);
+        Arc::make_mut(&mut follower).features.clone_from(&self.image.broker(BrokerId(1)).unwrap().features);
+        self.image.brokers.insert(BrokerId(2), follower);
         let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();
         let mut both = (*partition(Some(1), isr, &[])).clone();
         both.replicas.truncate(2);

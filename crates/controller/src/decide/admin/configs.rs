@@ -15,6 +15,7 @@ use raftsman_settings::{
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use super::call::Call;
+use super::dead_letters::authorize_dead_letter_topic;
 use super::thread_counts::check_thread_count;
 use crate::decide::brokers::fencing::elect_leaderless;
 use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, rejection};
@@ -84,7 +85,11 @@ pub(super) fn alter(
         let is_repeated = times.get(&(alteration.resource_type, alteration.name)).is_some_and(|times| *times > 1);
         let planned = resource.and_then(|resource| match is_repeated {
             true => Err(rejection(ErrorCode::InvalidRequest, "Each resource must appear at most once.")),
-            false => Ok((plan(call.context, draft.image(), &resource, alteration)?, resource)),
+            false => {
+                let after = plan(call.context, draft.image(), &resource, alteration)?;
+                authorize_dead_letter_topic(call, &resource, &after)?;
+                Ok((after, resource))
+            }
         });
         outcomes.push(match planned {
             Ok((after, resource)) if resource.resource_type == ConfigResourceType::Topic => {

@@ -11,6 +11,7 @@ mod call;
 mod configs;
 mod create_partitions;
 mod create_topics;
+mod dead_letters;
 mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
@@ -134,7 +135,7 @@ apis! {
     DeleteTopics: DeleteTopicsRequest => delete_topics::delete_topics,
         asks [Delete Cluster, Delete Topic, Describe Topic];
     AlterConfigs: AlterConfigsRequest => alter_configs::alter_configs,
-        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group, Write Topic];
     AlterPartitionReassignments: AlterPartitionReassignmentsRequest
         => alter_partition_reassignments::alter_partition_reassignments, asks [Alter Cluster];
     CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions, asks [Alter Topic];
@@ -144,14 +145,15 @@ apis! {
     DeleteAcls: DeleteAclsRequest => acls::delete_acls, asks [Alter Cluster];
     ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
     IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
-        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group, Write Topic];
     AlterUserScramCredentials: AlterUserScramCredentialsRequest
         => alter_user_scram_credentials::alter_user_scram_credentials, asks [Alter Cluster];
     CreateDelegationToken: CreateDelegationTokenRequest => delegation_tokens::create, asks [CreateTokens User];
     RenewDelegationToken: RenewDelegationTokenRequest => delegation_tokens::renew, asks [];
     ExpireDelegationToken: ExpireDelegationTokenRequest => delegation_tokens::expire, asks [];
     AlterLink: AlterLinkRequest => links::alter_link,
-        asks [Alter Cluster, AlterConfigs Cluster, ClusterAction Cluster, Alter Topic, Delete Topic];
+        asks [Alter Cluster, AlterConfigs Cluster, ClusterAction Cluster, Alter Topic, Delete Topic, Write Topic,
+            AlterConfigs Group];
     AlterMaintenance: AlterMaintenanceRequest => maintenance::alter_maintenance, asks [Alter Cluster];
     UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
     UnregisterController: UnregisterControllerRequest => unregister_controller::unregister_controller,

@@ -4,12 +4,42 @@ use raftsman_types::{CollectMap, Uuid};
 
 use crate::groups::consumer_protocol::Partitions;
 
+/// The maximum number of pairs of a member and a partition that a group's queue topics may have together. It keeps a
+/// target assignment within one record batch.
+const MAX_QUEUE_PAIRS: usize = 50_000;
+
 /// The assignor's input for one share group member.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader<'a> {
     pub topics: &'a BTreeSet<Uuid>,
     /// The member's part of the last target assignment.
     pub target: Option<&'a Partitions>,
+}
+
+/// Gives every subscriber all partitions of the topics in `queues`, so that an idle member can take any waiting record.
+/// The other topics, and queues beyond [`MAX_QUEUE_PAIRS`], are left to [`assign`].
+pub(super) fn assign_with_queues(
+    readers: &[Reader<'_>],
+    mut counts: BTreeMap<Uuid, i32>,
+    queues: impl Iterator<Item = Uuid>,
+) -> Vec<Partitions> {
+    let mut free_pairs = MAX_QUEUE_PAIRS;
+    let mut undivided = Vec::new();
+    for topic in queues {
+        let subscribers = readers.iter().filter(|reader| reader.topics.contains(&topic)).count();
+        let pairs = subscribers * counts.get(&topic).map_or(0, |count| count.unsigned_abs() as usize);
+        if (1..=free_pairs).contains(&pairs) {
+            free_pairs -= pairs;
+            undivided.extend(counts.remove_entry(&topic));
+        }
+    }
+    let mut assigned = assign(readers, &counts);
+    for (reader, given) in readers.iter().zip(&mut assigned) {
+        for (topic, count) in undivided.iter().filter(|(topic, _)| reader.topics.contains(topic)) {
+            given.entry(*topic).or_default().extend(0..*count);
+        }
+    }
+    assigned
 }
 
 /// Kafka's `simple` assignor: every partition gets a member, and every member gets a partition if its topics have any.

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::share_group_records::{
 };
 use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicId, Uuid, WallTime};
 
-use super::assign::{Reader, assign};
+use super::assign::{Reader, assign_with_queues};
 use crate::groups::Record;
 use crate::groups::consumer::{Rejection, hash_topics};
 use crate::groups::consumer_protocol::Partitions;
@@ -154,8 +154,17 @@ impl Draft<'_> {
         has_changed
     }
 
+    /// Hashes the metadata that the assignment depends on.
     fn hash(&self) -> i64 {
-        hash_topics(self.image, &self.group.subscribed_topics())
+        let all = hash_topics(self.image, &self.group.subscribed_topics());
+        let queues = self.queue_topics();
+        if queues.is_empty() { all } else { all.wrapping_add(hash_topics(self.image, &queues) | 1) }
+    }
+
+    fn queue_topics(&self) -> BTreeSet<Str> {
+        let mut names = self.group.subscribed_topics();
+        names.retain(|name| self.image.topic_by_name(name).is_some_and(|topic| self.image.is_queue(&self.id, topic)));
+        names
     }
 
     /// Writes a record for newly created partitions of the subscribed topics. Returns whether the topics have changed
@@ -238,7 +247,7 @@ impl Draft<'_> {
         let mut counts: BTreeMap<Uuid, i32> =
             existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect_map();
         self.group.withhold_initializing(&mut counts);
-        let targets = assign(&readers, &counts);
+        let targets = assign_with_queues(&readers, counts, self.queue_topics().iter().filter_map(id_of));
         let changed = members.iter().zip(targets).filter(|((_, member, _), target)| match &member.target {
             Some(known) => **known != *target,
             None => true,

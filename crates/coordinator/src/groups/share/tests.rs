@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::Uuid;
 
-use super::assign::{Reader, assign};
+use super::assign::{Reader, assign, assign_with_queues};
 use crate::groups::consumer_protocol::Partitions;
 
 const A: Uuid = Uuid([1; 16]);
@@ -58,4 +58,14 @@ fn a_further_member_relieves_all_partitions() {
             assert!(loads.iter().max().unwrap() - loads.iter().min().unwrap() <= 1, "{assigned:?}");
         }
     }
+}
+
+#[test]
+fn every_subscriber_gets_all_partitions_of_a_queue_unless_they_are_too_many() {
+    let both = BTreeSet::from([A, B]);
+    let one = BTreeSet::from([B]);
+    let readers = [&both, &both, &one].map(|topics| Reader { topics, target: None });
+    let with = |partitions| counts(&assign_with_queues(&readers, [(A, partitions), (B, 3)].into(), [A].into_iter()));
+    assert_eq!(with(6), [7, 7, 1]);
+    assert_eq!(with(26_000), [13_000, 13_000, 3]);
 }

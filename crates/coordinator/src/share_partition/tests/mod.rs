@@ -152,7 +152,7 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
     while let Some(from) = partition.next_offset(&limits).filter(|from| *from < 18) {
         let acquired = partition.acquire(at(0), &limits, wish, from, &found(&[(10, 11), (12, 17)]));
         sizes.push(acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum::<i64>());
-        partition.release(at(1), &"a".into(), &limits);
+        partition.release(at(1), &"a".into(), &limits, SessionEnd::Lost);
     }
     // The first three attempts deliver all 8 records. Then each half is tried separately: the fourth attempt delivers
     // its 4 records together, and the fifth and last attempt delivers them one at a time.
@@ -167,7 +167,7 @@ fn dead_letters_are_archived_after_they_are_written() {
     acquire(&mut partition, "a", 50, &[(10, 19)]);
     partition.acknowledge(at(1), &limits, "a", &say(10, 12, Acknowledgement::Reject)).unwrap();
     partition.acknowledge(at(1), &limits, "a", &say(13, 17, Acknowledgement::Accept)).unwrap();
-    partition.release(at(1), &"a".into(), &limits);
+    partition.release(at(1), &"a".into(), &limits, SessionEnd::Lost);
     acquire(&mut partition, "b", 50, &[(10, 19)]);
     partition.expire(at(40), &limits);
     assert_eq!(
@@ -262,7 +262,7 @@ proptest! {
                 }
                 Step::Wait(seconds) => now += seconds,
                 Step::Leave(member) => {
-                    partition.release(at(now), &member.to_string().into(), &limits);
+                    partition.release(at(now), &member.to_string().into(), &limits, SessionEnd::Lost);
                     held.retain(|offset, (holder, _, deliveries)| {
                         if *holder == member && *deliveries >= limits.deliveries { finished.insert(*offset); }
                         *holder != member

@@ -101,6 +101,11 @@ impl Queue {
         self.machine().waiting(now, WallTime(wall_ms), &limits)
     }
 
+    fn close(&mut self) {
+        let Queue { limits, now, .. } = *self;
+        self.machine().release(now, &"a".into(), &limits, SessionEnd::Closed);
+    }
+
     fn wake_up(&self) -> Duration {
         self.kept.machine().next_wake_up(self.now, &self.limits).unwrap()
     }
@@ -279,15 +284,16 @@ fn removed_records_are_counted_although_the_new_leader_has_not_read_them() {
 #[test]
 fn a_huge_batch_is_delivered_in_parts_whose_state_fits_into_one_record() {
     const LAST: Offset = MAX_UNFINISHED + 999;
-    for rules in [DELAYED, DeliveryRules::default()] {
-        let mut queue = Queue::new(Limits::DEFAULT, rules, []);
-        let request = AcquireRequest { member: &"a".into(), max_records: 500, is_strict: false, batch_size: 500 };
+    let limits = Limits { records: LAST, ..Limits::DEFAULT };
+    for (rules, max_records) in [(DELAYED, LAST), (DeliveryRules::default(), 500)] {
+        let mut queue = Queue::new(limits, rules, []);
+        let request = AcquireRequest { member: &"a".into(), max_records, is_strict: false, batch_size: 500 };
         for (first, last) in [(0, MAX_UNFINISHED - 1), (MAX_UNFINISHED, LAST)] {
             if rules.needs_inspection() {
                 let records = vec![InspectedRecords { first: 0, last: LAST, timestamp: 0, key: None }];
                 queue.machine().inspect(&Limits::DEFAULT, &Inspection { from: first, end: LAST + 1, records });
             }
-            let acquired = queue.machine().acquire(at(0), &Limits::DEFAULT, request, first, &found(&[(0, LAST)]));
+            let acquired = queue.machine().acquire(at(0), &limits, request, first, &found(&[(0, LAST)]));
             assert_eq!(acquired, [Acquired { first, last, deliveries: 1 }]);
             queue.acknowledge("a", &Vec::from_iter(first..=last), Accept);
         }
@@ -331,6 +337,69 @@ fn a_compacted_record_frees_its_key() {
     assert_eq!(queue.poll(), [2]);
 }
 
+#[test]
+fn only_a_queue_splits_a_batch_for_a_member_that_wants_fewer_records() {
+    for (limits, last) in [(with_backoff(1), 1), (Limits::DEFAULT, 39)] {
+        let request = AcquireRequest { member: &"a".into(), max_records: 2, is_strict: false, batch_size: 500 };
+        let acquired = SharePartition::default().acquire(at(0), &limits, request, 0, &found(&[(0, 39)]));
+        assert_eq!(acquired, [Acquired { first: 0, last, deliveries: 1 }]);
+    }
+}
+
+#[test]
+fn closing_uses_no_attempts_except_of_a_record_that_ends_every_worker() {
+    let mut queue = Queue::new(with_backoff(60), DeliveryRules::default(), [(0, None); 3]);
+    for restart in 1..=15 {
+        assert_eq!(queue.poll().first(), Some(&0));
+        queue.close();
+        assert!(restart > 10 || queue.machine().batches().is_empty());
+        queue.store();
+        let previous = std::mem::replace(&mut queue.kept, load(&queue.coordinator, &queue.limits));
+        queue.kept.machine_mut().restart_backoffs(queue.now, &queue.limits, Some(previous.machine()));
+    }
+    assert_eq!((queue.machine().batches(), queue.poll()), (vec![], vec![1, 2]));
+}
+
+#[test]
+fn a_returned_record_waits_again_if_the_clock_has_gone_back() {
+    let mut queue = Queue::new(Limits::DEFAULT, DELAYED, [(0, None)]);
+    assert_eq!(queue.poll(), [0]);
+    queue.wall_ms = -1;
+    assert_eq!(queue.poll(), NONE);
+    queue.close();
+    assert_eq!(queue.poll(), NONE);
+}
+
+#[test]
+fn every_way_to_give_up_a_record_is_counted_unless_it_leaves_a_dead_letter() {
+    for keeps_dead_letters in [false, true] {
+        let limits = Limits { deliveries: 1, keeps_dead_letters, ..Limits::DEFAULT };
+        let mut queue = Queue::new(limits, DeliveryRules::default(), [(0, None); 6]);
+        assert_eq!((queue.fetch("a", 5).len(), queue.fetch("expiring", 1)), (5, vec![5]));
+        for (offset, kind) in (0..).zip([Accept, Acknowledgement::Gap, Reject, Release]) {
+            queue.acknowledge("a", &[offset], kind);
+        }
+        queue.close();
+        queue.now = at(31);
+        let expected = (!keeps_dead_letters).then_some(Abandoned { records: 4, first: 2, last: 5 });
+        assert_eq!(queue.machine().take_abandoned(), expected);
+        queue.machine().trim(6);
+        assert_eq!(queue.waiting().removed, if keeps_dead_letters { 4 } else { 0 });
+    }
+}
+
+#[test]
+fn a_reset_to_the_same_offset_and_epoch_is_detected_by_the_missing_attempts() {
+    let mut queue = Queue::new(with_backoff(60), DeliveryRules::default(), [(0, None)]);
+    assert_eq!(queue.poll(), [0]);
+    queue.acknowledge("a", &[0], Release);
+    queue.store();
+    write(&mut queue.coordinator, Action::Delete);
+    write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start: 0 });
+    assert!(queue.kept.confirmed().needs_batches(queue.coordinator.values().next().unwrap()));
+    assert!(queue.was_reset());
+}
+
 /// Processing one record takes one simulation step. One more worker starts in each step, and each worker fetches up to
 /// 500 records at a time.
 #[test]
@@ -357,7 +426,7 @@ proptest! {
     #[test]
     fn records_are_never_early_skipped_or_out_of_order(
         records in prop::collection::vec((0..100_i64, prop::option::of(0..6_u64)), 1..80),
-        steps in prop::collection::vec((0..10_u8, 0..100_i64), 0..150),
+        steps in prop::collection::vec((0..11_u8, 0..100_i64), 0..150),
         waiting in 1..60_i64,
     ) {
         let limits = Limits { waiting, records: 16, deliveries: 1_000, max_backoff: Duration::ZERO, ..with_backoff(1) };
@@ -385,6 +454,10 @@ proptest! {
                 6 => queue.wall_ms = value,
                 7 => {
                     queue.now = queue.now + Duration::from_secs(40);
+                    held.clear();
+                }
+                9 => {
+                    queue.close();
                     held.clear();
                 }
                 _ => {

@@ -54,6 +54,23 @@ fn segments_are_deleted_by_the_age_of_their_newest_record() {
 }
 
 #[test]
+fn a_future_timestamp_that_holds_up_retention_is_reported_until_it_is_deleted() {
+    let mut rig = Rig::new(LogConfig { retention_ms: 5_000, ..small_segments() });
+    rig.append(batch_at(2, 0, NOW.0 + 600_000), 0);
+    while rig.log.segment_count() < 4 {
+        rig.append(batch_at(2, 1, NOW.0), 0);
+    }
+    assert_eq!(rig.log.retention_hold(NOW).expect("readable"), None, "nothing has expired yet");
+    let later = WallTime(NOW.0 + 60_000);
+    let end = rig.log.log_end_offset();
+    assert_eq!(rig.log.delete_old_segments(end, later).expect("looked"), DeletedSegments::default());
+    let hold = rig.log.retention_hold(later).expect("readable").expect("a hold");
+    assert_eq!((hold.start, hold.end, hold.ahead_ms / 1_000), (0, end - 2, 540));
+    rig.log.advance_log_start_offset(hold.end, later).expect("advanced");
+    assert_eq!(rig.log.retention_hold(later).expect("readable"), None);
+}
+
+#[test]
 fn a_checkpointed_start_applies_only_to_the_same_log() {
     // After a clean shutdown, the log's own files would take precedence.
     let restart_after_kill = |rig: &mut Rig| {

@@ -52,7 +52,7 @@ settings! {
         int_to(1000, 30_000), "15000", AtStart, Live;
         "Lower bound for the group setting share.record.lock.duration.ms."
     GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS: i32 = "group.share.max.record.lock.duration.ms",
-        int_to(30_000, 3_600_000), "60000", AtStart, Live;
+        int_to(30_000, 3_600_000), "3600000", AtStart, Live;
         "Upper bound for the group setting share.record.lock.duration.ms."
     GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS: i32 = "group.share.partition.max.record.locks",
         int_to(100, 10_000), "2000", AtStart, Live;

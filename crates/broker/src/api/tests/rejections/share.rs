@@ -82,6 +82,8 @@ pub(super) async fn state() {
         read_share_group_state_summary::ReadShareGroupStateSummaryRequest 1
             { group_id: GROUP, topics: [{ topic_id: TOPIC_ID, partitions: [{}] }] }
             [ClusterAction C] => |r| r.results[0].partitions[0].error_code == 31;
+        report_share_progress::ReportShareProgressRequest 0 {}
+            [ClusterAction C] => |r| r.error_code == 31;
         delete_share_group_state::DeleteShareGroupStateRequest 0
             { group_id: GROUP, topics: [{ topic_id: TOPIC_ID, partitions: [{}] }] }
             [ClusterAction C] => |r| r.results[0].partitions[0].error_code == 31;

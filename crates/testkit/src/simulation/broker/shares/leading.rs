@@ -1,6 +1,6 @@
 use raftsman_broker::sim::{batches, found, inspect, is_temporary, only_acquired, with_any};
 use raftsman_coordinator::share_partition::{
-    AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits, SharePartition,
+    AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits, SessionEnd, SharePartition,
 };
 use raftsman_coordinator::share_state::{Action, Key, Reply, Request, Stored};
 use raftsman_protocol::Str;
@@ -198,10 +198,17 @@ impl BrokerProcess {
         noted.map(|()| change)
     }
 
-    pub(super) fn release(&mut self, number: u64, member: &Str, limits: &Limits, env: &mut Environment) {
+    pub(super) fn release(
+        &mut self,
+        number: u64,
+        member: &Str,
+        limits: &Limits,
+        end: SessionEnd,
+        env: &mut Environment,
+    ) {
         let Some(led) = self.shares.led.get_mut(&number) else { return };
         if let LeadingStage::Leads(kept, _) = &mut led.stage {
-            kept.machine_mut().release(self.setup.clock.monotonic(), member, limits);
+            kept.machine_mut().release(self.setup.clock.monotonic(), member, limits, end);
             let news = ShareEvent::Released { by: led.origin.clone(), member: member.clone() };
             self.shares.news.push(news);
             self.store(number, env);

@@ -6,6 +6,7 @@ mod leading;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_broker::sim::{FINAL, FIRST, Member, Sessions};
+use raftsman_coordinator::share_partition::SessionEnd;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, Principal, TopicIdPartition};
 
@@ -137,7 +138,7 @@ impl BrokerProcess {
         }
         for number in self.shares.numbers_of(&member.group) {
             let Some(&LedPartition { limits, .. }) = self.shares.led.get(&number) else { continue };
-            self.release(number, &member.member, &limits, env);
+            self.release(number, &member.member, &limits, SessionEnd::Lost, env);
         }
     }
 
@@ -197,7 +198,7 @@ impl BrokerProcess {
         let mut portions = Vec::new();
         if *epoch == FINAL {
             for number in self.shares.numbers_of(group) {
-                self.release(number, member, &limits.without_backoff(), env);
+                self.release(number, member, limits, SessionEnd::Closed, env);
             }
             self.shares.sessions.remove(&Member { group: group.clone(), member: member.clone() }, None);
         } else if !renews {

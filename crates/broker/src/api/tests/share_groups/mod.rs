@@ -1,5 +1,7 @@
 //! Share groups (KIP-932): heartbeats, fetches, and the persistence of acknowledgements.
 
+mod queues;
+
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -33,7 +35,10 @@ const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
 
 async fn leader() -> SoleBroker {
-    let mut sole = SoleBroker::new(&[]);
+    with_share_groups(SoleBroker::new(&[])).await
+}
+
+async fn with_share_groups(mut sole: SoleBroker) -> SoleBroker {
     sole.support(features::SUPPORTED);
     sole.add_topic("__consumer_offsets", TopicId(Uuid([4; 16])));
     sole.add_topic("__share_group_state", TopicId(Uuid([5; 16])));
@@ -83,8 +88,10 @@ fn fetch_request(group: &'static str, member: &'static str, epoch: i32, topic_id
     }
 }
 
+/// Fetches with `share.acquire.mode=record_limit`, so that a queue does not start with a single record.
 async fn fetch(sole: &SoleBroker, member: &'static str, epoch: i32) -> ShareFetchResponse {
-    sole.broker.ask(&fetch_request(GROUP, member, epoch, AT.topic_id.0), 2).await.unwrap()
+    let request = ShareFetchRequest { share_acquire_mode: 1, ..fetch_request(GROUP, member, epoch, AT.topic_id.0) };
+    sole.broker.ask(&request, 2).await.unwrap()
 }
 
 fn acquired(response: ShareFetchResponse) -> Vec<(i64, i64, i16)> {
@@ -165,7 +172,7 @@ async fn members_acquire_different_records_and_acknowledgements_are_durable() {
     assert_eq!(acknowledge(&sole, "m2", 1, 1, &[ACCEPT]).await, ErrorCode::None);
 
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None }; 2];
-    let request = DescribeShareGroupOffsetsRequest { groups, only_waiting: false };
+    let request = DescribeShareGroupOffsetsRequest { groups, ..Default::default() };
     let described = sole.broker.ask(&request, 1).await.unwrap().groups;
     let [described] = &described[..] else { panic!("a duplicate group is described once: {described:?}") };
     let partition = &described.topics[0].partitions[0];
@@ -314,7 +321,7 @@ async fn a_backoff_follows_a_lost_connection_and_outlasts_the_idle_sweep_but_not
     let mut sole = leader_with("share.retry.backoff.ms", "600000").await;
     while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
     assert_eq!(acknowledge(&sole, "m1", -1, 0, &[ACCEPT]).await, ErrorCode::None);
-    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 2, 2)], "an orderly close has no backoff");
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 2, 1)], "an orderly close is no failed attempt");
     sole.broker.reconnect(Instant::now());
     let share = &sole.broker.state.share;
     share.check(Instant::now() + Duration::from_secs(3_600)).await;

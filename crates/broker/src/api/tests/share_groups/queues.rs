@@ -1,0 +1,178 @@
+//! What queue settings change for workers and operators.
+
+use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
+use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
+use raftsman_protocol::messages::describe_integrity::DescribeIntegrityRequest;
+use raftsman_records::BatchBuilder;
+use raftsman_types::LeaderEpoch;
+
+use super::*;
+use crate::api::tests::sole::now_ms;
+use crate::share::Backlog;
+
+const BACKOFF: &str = "share.retry.backoff.ms";
+const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
+
+async fn schedule(sole: &SoleBroker, in_minutes: &[i64]) {
+    let mut builder = BatchBuilder::new(Compression::None);
+    for minutes in in_minutes {
+        builder.append(now_ms() + minutes * 60_000, None, Some(b"job"), &[]);
+    }
+    assert_eq!(sole.produce(builder.build(0, LeaderEpoch::NONE), 9).await.error_code, 0);
+    sole.committed().await;
+}
+
+async fn until(condition: impl Fn() -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !condition() {
+        assert!(Instant::now() < deadline, "timed out");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+}
+
+/// Repeats the measurement if it runs out of time.
+async fn backlog(sole: &SoleBroker) -> Backlog {
+    let state = &sole.broker.state;
+    for _ in 0..100 {
+        state.share.report_progress(state.config.node_id).await;
+        if let Some((.., backlog)) = state.share.backlogs().pop().filter(|(.., it)| it.oldest_due_age.is_some()) {
+            return backlog;
+        }
+    }
+    panic!("the backlog is unknown");
+}
+
+async fn problems(sole: &SoleBroker) -> String {
+    let findings = sole.broker.ask(&DescribeIntegrityRequest::default(), 0).await.unwrap().findings;
+    findings.iter().filter(|finding| finding.blocks_queue).map(|finding| finding.message.as_str()).collect()
+}
+
+fn abandoned(sole: &SoleBroker) -> u64 {
+    sole.broker.state.share.abandoned_records().values().sum()
+}
+
+#[tokio::test]
+async fn workers_with_default_settings_share_a_batch_and_keep_their_connections_for_the_job_timeout() {
+    let mut sole = leader_with(BACKOFF, "500").await;
+    sole.set_of(ConfigResource::group(GROUP), &[("share.record.lock.duration.ms", "3600000")]);
+    reset_offset(&sole, 0).await;
+    assert_eq!(sole.broker.client.lock().min_idle_timeout(), Duration::ZERO);
+    for (offset, member) in (0..).zip(["a", "b", "c"]) {
+        let response = sole.broker.ask(&fetch_request(GROUP, member, 0, AT.topic_id.0), 2).await.unwrap();
+        assert_eq!(response.acquisition_lock_timeout_ms, 3_600_000);
+        assert_eq!(acquired(response), [(offset, offset, 1)]);
+    }
+    assert_eq!(sole.broker.client.lock().min_idle_timeout(), Duration::from_secs(3_600));
+}
+
+#[tokio::test]
+async fn a_broker_without_jobs_lets_a_librdkafka_worker_move_on_to_the_next_broker() {
+    let mut sole = leader_with(BACKOFF, "500").await;
+    sole.add_follower(&[1]);
+    sole.committed().await;
+    reset_offset(&sole, 3).await;
+    let software = ApiVersionsRequest {
+        client_software_name: "librdkafka".into(),
+        client_software_version: "2.16.0".into(),
+        ..Default::default()
+    };
+    sole.broker.ask(&software, 3).await.unwrap();
+    let request = ShareFetchRequest { max_wait_ms: i32::MAX, ..fetch_request(GROUP, "a", 0, AT.topic_id.0) };
+    let response = tokio::time::timeout(Duration::from_secs(60), sole.broker.ask(&request, 2)).await;
+    assert_eq!(acquired(response.expect("an early response").unwrap()), []);
+}
+
+#[tokio::test]
+async fn a_new_group_starts_at_the_first_record_that_is_not_due() {
+    for (reset, delay_ms, delayed) in [("latest", "0", 2), ("latest", "600000", 5), ("by_duration:PT0S", "600000", 5)] {
+        let mut sole = leader_with("share.auto.offset.reset", reset).await;
+        sole.set(&[("delivery.delay.ms", delay_ms)]);
+        schedule(&sole, &[30, 20]).await;
+        let written_ms = now_ms();
+        until(|| now_ms() > written_ms + 1).await;
+        while waiting(&sole).is_none() {
+            assert_eq!(acquired(fetch(&sole, "a", 0).await), []);
+        }
+        assert_eq!(waiting(&sole).unwrap().delayed, delayed, "{reset} {delay_ms}");
+    }
+}
+
+#[tokio::test]
+async fn the_backlog_is_measured_without_members_and_scheduled_records_have_no_age() {
+    let mut sole = leader().await;
+    sole.set(&[("delivery.delay.ms", "0")]);
+    reset_offset(&sole, 3).await;
+    let measure = async || {
+        let backlog = backlog(&sole).await;
+        (backlog.records, backlog.oldest_due_age.unwrap().as_secs() / 3_600)
+    };
+    schedule(&sole, &[30]).await;
+    assert_eq!(measure().await, (1, 0));
+    schedule(&sole, &[-130, -70]).await;
+    assert_eq!(measure().await, (3, 2));
+    assert_eq!(acquired(fetch(&sole, "a", 0).await), [(4, 5, 1)]);
+    assert_eq!(acknowledge(&sole, "a", -1, 4, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(measure().await, (2, 1));
+    reset_offset(&sole, 3).await;
+    assert_eq!(measure().await, (3, 2));
+    sole.broker.state.share.check(Instant::now() + Duration::from_secs(60)).await;
+    assert!(sole.broker.state.share.backlogs().is_empty());
+}
+
+#[tokio::test]
+async fn due_records_behind_the_waiting_limit_are_a_problem_until_the_advice_is_followed() {
+    let mut sole = leader_with("share.partition.max.waiting.records", "2").await;
+    sole.set(&[("delivery.delay.ms", "0")]);
+    reset_offset(&sole, 3).await;
+    schedule(&sole, &[30, 30, 30]).await;
+    assert_eq!(acquired(fetch(&sole, "a", 0).await), []);
+    backlog(&sole).await;
+    assert_eq!((problems(&sole).await.as_str(), sole.broker.state.share.findings().len()), ("", 1));
+    schedule(&sole, &[-1]).await;
+    backlog(&sole).await;
+    let expected = "group workers in orders-0: 2 records wait, which is the limit, so due records from offset 6 on are \
+                    not delivered. Set share.partition.max.waiting.records=20000 for the group";
+    assert_eq!(problems(&sole).await, expected);
+    sole.set_of(ConfigResource::group(GROUP), &[("share.partition.max.waiting.records", "20000")]);
+    assert_eq!(acquired(fetch(&sole, "a", 1).await), [(6, 6, 1)]);
+    assert_eq!(sole.broker.state.share.findings(), []);
+}
+
+#[tokio::test]
+async fn only_a_queue_waits_for_a_missing_dead_letter_topic_and_abandoned_records_are_counted() {
+    for is_queue in [true, false] {
+        let mut sole = leader_with(BACKOFF, if is_queue { "1" } else { "0" }).await;
+        let share = sole.broker.state.share.clone();
+        sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "dlq.jobs")]);
+        while acquired(fetch(&sole, "a", 0).await).is_empty() {}
+        assert_eq!(acknowledge(&sole, "a", -1, 0, &[REJECT, ACCEPT, REJECT]).await, ErrorCode::None);
+        if is_queue {
+            sole.elect(Some(1));
+            sole.committed().await;
+            assert_eq!(backlog(&sole).await.pending_dead_letters, 2);
+            until(|| !share.findings().is_empty()).await;
+            let problems = problems(&sole).await;
+            assert!(problems.contains("2 failed records wait") && problems.contains("does not exist"), "{problems}");
+            assert_eq!(abandoned(&sole), 0);
+            sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "")]);
+        }
+        until(|| abandoned(&sole) == 2).await;
+        assert_eq!(share.findings(), []);
+    }
+}
+
+#[tokio::test]
+async fn a_finding_names_no_topic_that_the_user_may_not_describe() {
+    let mut sole = with_share_groups(SoleBroker::with_authorizer(&[], Authorizer::standard(Default::default()))).await;
+    sole.set_of(ConfigResource::group(GROUP), &[(BACKOFF, "1"), (DEAD_LETTERS, "dlq.jobs")]);
+    while acquired(fetch(&sole, "a", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "a", 1, 0, &[REJECT]).await, ErrorCode::None);
+    let state = &sole.broker.state;
+    until(|| !state.share.findings().is_empty()).await;
+    for topic in ["orders", "dlq.jobs"] {
+        let mut image = MetadataImage::clone(&state.metadata.load());
+        image.allow_all_but("ANONYMOUS", &[(Operation::Describe, Resource::Topic(topic))]);
+        state.metadata.publish(Arc::new(image));
+        assert_eq!(problems(&sole).await, "1 findings of node 1 are omitted, or need Describe on their topics");
+    }
+}

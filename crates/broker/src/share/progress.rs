@@ -1,0 +1,94 @@
+//! A partition leader learns of a share group only when a member fetches. So that it can measure the backlog of groups
+//! without members, each share coordinator regularly sends it a summary of their stored states.
+//! Mirror topics are left out, because their jobs run in the source cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use raftsman_coordinator::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, Key, NOT_BEGUN, Stored};
+use raftsman_metadata::features;
+use raftsman_protocol::messages::report_share_progress::{FinishedOffsets, ReportShareProgressRequest, ShareProgress};
+use raftsman_types::{BrokerId, ErrorCode, TopicId, TopicIdPartition};
+use rand::seq::SliceRandom;
+
+use super::ShareService;
+
+const INTERVAL: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The approximate size limit of a request.
+const MAX_REQUEST_BYTES: usize = 512 * 1024;
+
+impl ShareService {
+    pub(crate) async fn report_progress_periodically(self, own_id: BrokerId) {
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            self.report_progress(own_id).await;
+        }
+    }
+
+    pub(crate) async fn report_progress(&self, own_id: BrokerId) {
+        let image = self.0.shared.image();
+        let mut all = self.0.shared.states.all_stored();
+        // A leader that runs out of time must not always skip the same partitions.
+        all.shuffle(&mut rand::rng());
+        let mut by_leader = BTreeMap::<BrokerId, Vec<_>>::new();
+        for (key, stored) in all.into_iter().filter(|(_, stored)| stored.start > NOT_BEGUN) {
+            let at = TopicIdPartition { topic_id: TopicId(key.topic), partition: key.partition };
+            if let Some(leader) = image.partition(at).and_then(|partition| partition.leader)
+                && let Some(broker) = image.broker(leader)
+                && features::measures_share_backlog(broker)
+                && image.read_only_mirror(at.topic_id).is_none()
+            {
+                by_leader.entry(leader).or_default().push((key, stored));
+            }
+        }
+        join_all(by_leader.into_iter().map(|(leader, states)| self.report_to(leader, own_id, states))).await;
+    }
+
+    async fn report_to(&self, leader: BrokerId, own_id: BrokerId, mut states: Vec<(Key, Arc<Stored>)>) {
+        while !states.is_empty() {
+            let request = next_request(&mut states);
+            if leader == own_id {
+                self.measure_backlogs(&request.partitions).await;
+                continue;
+            }
+            // `Peers` logs an unreachable leader.
+            let Ok(response) = self.0.shared.dead_letters.peers.ask(leader, &request, 0, TIMEOUT).await else { return };
+            let error = ErrorCode::from_code(response.error_code);
+            if error != ErrorCode::None && crate::retry_log::is_new("reporting share progress", &error) {
+                tracing::warn!(%leader, %error, "a partition leader does not measure the backlog of share groups");
+            }
+        }
+    }
+}
+
+fn next_request(states: &mut Vec<(Key, Arc<Stored>)>) -> ReportShareProgressRequest {
+    let mut partitions = Vec::new();
+    let mut bytes = 0;
+    while bytes < MAX_REQUEST_BYTES
+        && let Some((key, stored)) = states.pop()
+    {
+        let progress = summarize(key, &stored);
+        bytes += size_of::<ShareProgress>() + progress.group_id.len() + size_of_val(&progress.finished[..]);
+        partitions.push(progress);
+    }
+    ReportShareProgressRequest { partitions }
+}
+
+fn summarize(key: Key, stored: &Stored) -> ShareProgress {
+    let failed = stored.batches.iter().filter(|batch| batch.state == ARCHIVING);
+    let finished = stored.batches.iter().filter(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED));
+    let finished =
+        finished.map(|batch| FinishedOffsets { start_offset: batch.first, end_offset: batch.last.saturating_add(1) });
+    ShareProgress {
+        group_id: key.group,
+        topic_id: key.topic,
+        partition: key.partition,
+        state_epoch: stored.state_epoch,
+        start_offset: stored.start,
+        pending_dead_letters: failed.map(|batch| batch.last - batch.first + 1).sum(),
+        finished: finished.collect(),
+    }
+}
