@@ -1,6 +1,6 @@
 //! Offsets that groups commit on the destination while its topics follow, or during a drill.
 
-use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
+use raftsman_testkit::{RunningCommand, WAIT_TIMEOUT, wait_until};
 
 use super::rig::{GROUP, assert_has, start};
 use super::streams::share;
@@ -101,4 +101,28 @@ fn a_repeated_promotion_fails_only_for_the_topics_with_late_commits() {
     assert_has(&printed, &["has reached offset 2 of invoices-0"]);
     new.run(&format!("link exclude east --group {GROUP}"));
     assert_has(&new.run("link delete east"), &["unknown", "deleted"]);
+}
+
+#[test]
+fn neither_a_deleted_mirror_nor_members_on_the_standby_make_a_group_moved() {
+    let ((source, old), (destination, new)) = (start(&[]), start(&[]));
+    ["orders", "scratch"].iter().for_each(|topic| old.write(topic, "a b c"));
+    old.commit("orders", 1);
+    new.follow(&old, "");
+    wait_until("the group's offset", WAIT_TIMEOUT, || new.committed("orders") == Some(1));
+    source.tools().delete_topic("scratch");
+    new.run("link failover east --topic scratch");
+    destination.tools().delete_topic("scratch");
+    let check = || new.try_run("link promote east --dry-run");
+    wait_until("a healthy link", WAIT_TIMEOUT, || check().is_ok());
+    new.commit("orders", 3);
+    assert_has(&check().expect_err("the group is ahead"), &["offset 3 here, but only 1"]);
+
+    let consume =
+        ["kafka-console-consumer", "--bootstrap-server", &new.0.servers, "--topic", "orders", "--group", GROUP];
+    let _member = RunningCommand::start(&consume, |_| {});
+    new.wait_for_output(&format!("kafka-consumer-groups --describe --state --group {GROUP}"), "Stable");
+    assert_has(&check().expect_err("the trial is still running"), &["offset 3 here, but only 1"]);
+    new.run(&format!("link exclude east --group {GROUP}"));
+    new.promote("");
 }

@@ -6,6 +6,7 @@ mod failures;
 mod groups;
 mod kills;
 mod omissions;
+mod quarantine;
 pub mod rig;
 mod security;
 pub mod streams;

@@ -109,11 +109,23 @@ fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
     destination.node(1).kill();
     ["link.credentials.key", "link.credentials.old.key"].iter().for_each(|key| destination.node(1).unset(key));
     destination.start_nodes();
-    let reference = |name: &str| create_command(&source, &user.properties().replace(password, name));
+    new.run("link exclude east --topic private");
+    let update = |properties: &str| {
+        create_command(&source, properties).replace(&format!("create east --from {}", old.0.servers), "update east")
+    };
+    let reference = |name: &str| update(&user.properties().replace(password, name));
+    for misplaced in [
+        "sasl.mechanism=${env:LINK_PASSWORD}",
+        r#"sasl.jaas.config=ScramLoginModule required username="${env:LINK_PASSWORD}" password="wrong";"#,
+    ] {
+        let printed = new.try_run(&update(&format!("{}\n{misplaced}", user.properties()))).unwrap_err();
+        assert!(printed.contains("${env:LINK_PASSWORD}") && !printed.contains(password), "{printed}");
+    }
     assert_has(&new.try_run(&reference("${env:PATH}")).unwrap_err(), &["only to variables named LINK_"]);
     assert!(!new.run(&reference("${env:LINK_PASSWORD}")).contains("unencrypted"));
     old.write("orders", "b");
-    new.wait_for_row("orders 0 following 2");
+    assert_has(&new.wait_for_row("orders 0 following 2"), &["Excluded topics: private"]);
+    assert!(!destination.node(1).output().contains(password));
     let data = destination.node(1).data();
     let is_on_disk =
         |text: &str| Command::new("grep").args(["-rqF", "--", text]).arg(&data).status().unwrap().success();
@@ -150,6 +162,18 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
     }
     destination.allow(Protection::USER, &["--cluster", "--operation", "Alter"]);
     assert_denied("link failover east", "Alter");
+    new.run("link failover east");
+    new.write("orders", "drill");
+    new.run("link rewind east");
+    let denial = format!("--deny-principal User:{} --topic orders --operation All --force", Protection::USER);
+    new.run(&format!("kafka-acls --add {denial}"));
+    assert_denied("quarantine export orders", "Describe");
+    for line in ["health", "link rewind east", "quarantine list"] {
+        let printed = user.try_run(line).unwrap_or_else(|error| error);
+        assert!(!printed.contains("orders"), "{printed}");
+        new.wait_for_output(line, "orders");
+    }
+    new.run(&format!("kafka-acls --remove {denial}"));
     destination.allow(Protection::USER, &["--topic", "orders", "--operation", "Alter"]);
     user.promote("");
 }

@@ -1,6 +1,6 @@
 //! Waiting records survive the promotion of a cluster link and a restore from a backup.
 
-use super::rig::{DESCRIBE, LATER_MS, create_queue, job, options, start, submit};
+use super::rig::{DESCRIBE, LATER_MS, configure_group, create_queue, job, options, start, submit};
 use crate::cluster::backup::restores::{directory_bucket, size, wait_for_backup};
 use crate::links::rig::{Side, assert_has};
 use crate::links::streams::share;
@@ -15,15 +15,50 @@ fn consume_due_jobs(side: &Side) {
 }
 
 #[test]
-fn a_promoted_link_has_the_waiting_records_and_warns_of_redeliveries() {
-    let (_source, old) = start(&options(1, &[]));
-    let (_destination, new) = start(&options(1, &[]));
+fn a_standby_keeps_finished_jobs_and_group_settings() {
+    drill_and_promote(1);
+}
+
+#[test]
+#[ignore = "long: runs six nodes"]
+fn a_standby_keeps_finished_jobs_with_coordinators_on_other_brokers() {
+    drill_and_promote(3);
+}
+
+fn drill_and_promote(nodes: usize) {
+    let (_source, old) = start(&options(nodes, &[]));
+    let (_destination, new) = start(&options(nodes, &[]));
     consume_due_jobs(&old);
+    submit(&old, [job(0)]);
+    old.run("kafka-configs --alter --group idle --add-config share.delivery.order=key");
     new.follow(&old, "");
-    assert_has(&new.promote(""), &["will receive 3 acknowledged records again", "Group settings are not copied"]);
-    assert_eq!(share(&new, "workers", 3), [2, 3, 5]);
+    new.wait_for_output("kafka-configs --describe --group idle", "share.delivery.order=key");
+    new.wait_for_output(DESCRIBE, " 1 3 unknown");
+
+    // The trial finishes a job without moving the start offset.
+    assert_eq!(share(&new, "workers", 1), [6]);
+    assert_has(&new.try_run("link promote east --dry-run").expect_err("a job would not run"), &["workers: The group"]);
+
+    new.run("link failover east");
+    configure_group(&new, "share.delivery.count.limit=2");
+    new.run("kafka-configs --alter --group local --add-config share.auto.offset.reset=earliest");
+    submit(&new, [job(0)]);
+    assert_eq!(share(&new, "local", 6), [0, 2, 3, 5, 6, 7]);
+    submit(&old, [job(0)]);
+    configure_group(&old, "share.retry.backoff.ms=1234");
+    new.run("link rewind east");
+
+    new.promote("--topic jobs");
+    let settings = |side: &Side| side.run("kafka-configs --describe --group workers");
+    assert_eq!(settings(&new), settings(&old));
+    assert_eq!([share(&new, "workers", 2), share(&new, "local", 1)], [vec![6, 7], vec![7]]);
     new.run(REMOVE_DELAY);
     assert_eq!(share(&new, "workers", 2), [1, 4]);
+
+    old.write("other", "a");
+    configure_group(&new, "share.retry.backoff.ms=5678");
+    new.promote("");
+    assert_has(&settings(&new), &["5678"]);
 }
 
 #[test]

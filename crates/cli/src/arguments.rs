@@ -62,6 +62,8 @@ pub enum Command {
     Restore(crate::restore::RestoreArguments),
     /// Confirm that retention and compaction may continue, after the cluster has suspended them.
     ResumeDeletion(crate::resume_deletion::Arguments),
+    /// List and export the records that brokers have set aside, as after a link rewind.
+    Quarantine(crate::quarantine::Arguments),
     /// Give up corrupt records that have no intact copy, so that consumers can continue.
     SkipCorrupt(crate::skip_corrupt::Arguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.

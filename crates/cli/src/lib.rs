@@ -16,6 +16,7 @@ mod link;
 mod maintenance;
 mod manual;
 mod platform;
+mod quarantine;
 mod quorum;
 mod restore;
 mod resume_deletion;
@@ -100,6 +101,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Verify(command) => verify::run(&command),
         Command::Maintenance(command) => maintenance::run(&command),
         Command::ResumeDeletion(command) => resume_deletion::run(&command),
+        Command::Quarantine(command) => quarantine::run(&command),
         Command::SkipCorrupt(command) => skip_corrupt::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),
         Command::Kubernetes(command) => kubernetes::run(&command, log_level),

@@ -49,7 +49,7 @@ pub use admin::{Adjustment, MaintenanceAction, OffsetPlan, Offsets, PlanError, R
 pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;
-pub use consumer::{Consumer, ConsumerOptions, Fetcher, OffsetReset, StartAt};
+pub use consumer::{Consumer, ConsumerOptions, Fetcher, OffsetReset, StartAt, records_of};
 pub use error::{ClientError, describe_unserved};
 pub use group::{GroupConsumer, GroupOptions, GroupProtocol, Membership};
 pub use history::{
@@ -61,7 +61,7 @@ pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
 pub use partitioner::{KeyHash, Partitioner, partition_for_key};
 pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
-pub use raftsman_net::{ClientTls, SaslCredentials, Security, TlsSettings};
+pub use raftsman_net::{ClientTls, Redaction, SaslCredentials, Security, TlsSettings};
 pub use raftsman_protocol::messages::create_acls::AclCreation;
 pub use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
 pub use record::{ConsumerRecord, ProducerRecord};

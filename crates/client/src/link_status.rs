@@ -21,7 +21,9 @@ pub struct Summary {
     pub read_only: usize,
     pub failed: usize,
     pub is_unavailable: bool,
-    /// Whether the link's account has a problem outside its mirror topics.
+    /// Why a topic, or every topic of a link, is not being copied although nothing has failed.
+    pub idle_state: Option<&'static str>,
+    /// Whether the link's notes have a problem.
     pub is_incomplete: bool,
     /// `None` if the lag of any partition is unknown, if no partition is read-only, or if a topic is not copied.
     pub lag: Option<i64>,
@@ -36,6 +38,7 @@ impl Summary {
         let lag = mirrors.iter().try_fold(0, |sum, partition| Some(known(partition.lag)?.saturating_add(sum)));
         let age = mirrors.iter().try_fold(0, |age, partition| Some(known(partition.last_response_age_ms)?.max(age)));
         Summary {
+            idle_state: (!mirrors.is_empty() && mirrors.iter().all(|it| it.state == "paused")).then_some("paused"),
             is_incomplete: false,
             partitions: all.count(),
             read_only: mirrors.len(),
@@ -46,13 +49,23 @@ impl Summary {
         }
     }
 
-    pub fn of_topic(topic: &DescribedMirror) -> Summary {
-        Summary::of_topics(std::slice::from_ref(topic))
+    pub fn of_topic(link: &DescribedLink, topic: &DescribedMirror) -> Summary {
+        let summary = Summary::of_topics(std::slice::from_ref(topic));
+        // For example, the link cannot add the source's new partitions.
+        let is_incomplete =
+            summary.read_only > 0 && link.notes.iter().any(|note| lacks_topic(note) && note.subject == topic.name);
+        let has_state = |state: &&str| topic.partitions.iter().any(|partition| partition.state == *state);
+        Summary {
+            is_incomplete,
+            idle_state: ["stalled", "checking"].into_iter().find(has_state),
+            lag: summary.lag.filter(|_| !is_incomplete),
+            ..summary
+        }
     }
 
     pub fn of_link(link: &DescribedLink) -> Summary {
         let topics = Summary::of_topics(&link.topics);
-        let lacks_topics = link.notes.iter().any(|note| note.is_problem && note.kind != "group-ahead");
+        let lacks_topics = link.notes.iter().any(lacks_topic);
         Summary {
             is_unavailable: topics.is_unavailable || link.sync_error.is_some(),
             is_incomplete: link.notes.iter().any(|note| note.is_problem),
@@ -70,9 +83,14 @@ impl Summary {
             "following" if self.failed > 0 => "failed",
             "following" if self.is_incomplete => "incomplete",
             "following" if self.is_unavailable => "unavailable",
+            "following" => self.idle_state.unwrap_or(stored),
             _ => stored,
         }
     }
+}
+
+fn lacks_topic(note: &LinkNote) -> bool {
+    note.is_problem && note.kind != "group-ahead"
 }
 
 /// Brokers report an unknown offset, lag or age as -1.
@@ -123,13 +141,14 @@ pub fn problem_notes(link: &DescribedLink) -> Vec<String> {
 /// How many topics and groups are in each state, as in "3 following, 1 excluded".
 pub fn totals(link: &DescribedLink) -> [String; 2] {
     let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
-    topics.extend(link.topics.iter().map(|topic| (&topic.name, Summary::of_topic(topic).state(&topic.state))));
+    topics.extend(link.topics.iter().map(|topic| (&topic.name, Summary::of_topic(link, topic).state(&topic.state))));
     let copied = if link.topics.iter().all(|it| is_writable(&it.state)) { "promoted" } else { "following" };
     groups.extend(link.following_groups.iter().map(|id| (id, copied)));
     for note in link.notes.iter().filter(|note| !note.subject.is_empty()) {
         match &*note.kind {
             "group" | "group-ahead" => groups.insert(&note.subject, "with a problem"),
             "excluded-group" => groups.insert(&note.subject, "excluded"),
+            "local-group" => groups.insert(&note.subject, "with members here"),
             "moved-group" => groups.insert(&note.subject, "moved"),
             _ if note.is_problem => topics.insert(&note.subject, "with a problem"),
             "excluded" | "deleted" => Some(*topics.entry(&note.subject).or_insert(&note.kind)),
@@ -243,6 +262,23 @@ mod tests {
             );
         }
         assert_eq!(Summary::of_link(&DescribedLink::default()).lag, None);
+    }
+
+    #[test]
+    fn a_topic_is_following_only_while_all_of_it_is_being_copied() {
+        for (state, has_problem, expected) in [
+            ("following", false, "following"),
+            ("checking", false, "checking"),
+            ("stalled", false, "stalled"),
+            ("following", true, "incomplete"),
+        ] {
+            let partitions =
+                ["following", state].map(|it| DescribedMirrorPartition { state: it.into(), ..Default::default() });
+            let topic = DescribedMirror { name: "a".into(), partitions: partitions.into(), ..Default::default() };
+            let notes = vec![LinkNote { subject: "a".into(), is_problem: has_problem, ..Default::default() }];
+            let link = DescribedLink { notes, ..Default::default() };
+            assert_eq!(Summary::of_topic(&link, &topic).state("following"), expected);
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_net::{ClientTls, Security, TlsSettings};
+use raftsman_net::{ClientTls, Redaction, Security, TlsSettings};
 
 use crate::input::JavaOptions;
 use crate::listeners::client_credentials;
@@ -9,8 +9,16 @@ use crate::listeners::client_credentials;
 /// Reads keystores, and so blocks. `label` names the client in the log.
 ///
 /// # Errors
-/// What is missing or not supported. No secret is quoted.
-pub fn client_security(label: &str, property: &dyn Fn(&str) -> Option<String>) -> Result<Security, String> {
+/// What is missing or not supported. No secret is quoted, and `redaction` also applies to later errors of SASL.
+pub fn client_security(
+    label: &str,
+    property: &dyn Fn(&str) -> Option<String>,
+    redaction: &Redaction,
+) -> Result<Security, String> {
+    read(label, property, redaction).map_err(|why| redaction.apply(&why))
+}
+
+fn read(label: &str, property: &dyn Fn(&str) -> Option<String>, redaction: &Redaction) -> Result<Security, String> {
     let (has_tls, has_sasl) = match property("security.protocol").map(|name| name.to_ascii_uppercase()).as_deref() {
         None | Some("PLAINTEXT") => (false, false),
         Some("SSL") => (true, false),
@@ -26,5 +34,5 @@ pub fn client_security(label: &str, property: &dyn Fn(&str) -> Option<String>) -
         let settings = TlsSettings::read(|key| property(key).or_else(|| java.get(key).map(str::to_owned)));
         settings.and_then(|settings| ClientTls::new(label, settings)).map(Arc::new).map_err(|error| error.to_string())
     });
-    Ok(Security::new(tls.transpose()?, has_sasl.then(|| client_credentials(property)).transpose()?))
+    Ok(Security::new(tls.transpose()?, has_sasl.then(|| client_credentials(property, redaction)).transpose()?))
 }

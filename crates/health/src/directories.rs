@@ -12,8 +12,8 @@ pub struct Directories {
     pub failed: Vec<String>,
     /// Directories with no more free space than their reserve. Produce is rejected there.
     pub full: Vec<String>,
-    /// Topics in the directories that the user may not describe, so their state is unknown.
-    pub denied_topics: Vec<String>,
+    /// How many topics in the directories the user may not describe, so that their state is unknown.
+    pub denied_topics: usize,
 }
 
 /// What brokers say of their log directories. All are asked at once. A broker that does not
@@ -48,7 +48,7 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metada
         && let Ok(Ok(found)) = timeout_at(deadline, client.describe_topics(Some(&missing))).await
     {
         let denied = found.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::TopicAuthorizationFailed);
-        amiss.denied_topics = denied.map(|(name, _)| name.to_string()).collect();
+        amiss.denied_topics = denied.count();
     }
     amiss
 }

@@ -89,8 +89,8 @@ impl Report {
 
     /// A line for each part of the cluster that the user may not describe, or the server cannot.
     pub(crate) fn hidden(&self) -> Vec<String> {
-        let topics = &self.directories.denied_topics;
-        let topics = (!topics.is_empty()).then(|| format!("these topics: {}", listed(topics, 10)));
+        let topics = self.directories.denied_topics;
+        let topics = (topics > 0).then(|| format!("all topics, and lacks it on {topics}"));
         let is_denied = matches!(self.quorum, Some(Quorum::Denied(_)));
         let cluster = is_denied.then(|| "the cluster, except with --server-only".to_owned());
         topics
@@ -300,12 +300,12 @@ pub(super) mod tests {
     fn hidden_parts_and_shared_loopback_addresses_fail_only_a_strict_check() {
         let cluster = cluster(false, Some(1));
         let healthy = || Report::of(&cluster, &topics(Some(1), &[1, 2]));
-        let directories = Directories { denied_topics: vec!["secret".to_owned()], ..Directories::default() };
+        let directories = Directories { denied_topics: 2, ..Directories::default() };
         let nodes = Nodes { shared_loopback: vec!["share localhost:1".to_owned()], ..Nodes::default() };
         let deletion = Deletion { unsupported: Some("Deletion unknown".to_owned()), ..Deletion::default() };
         for (report, text, is_warning) in [
             (Report { deletion, ..healthy() }, "Deletion unknown", true),
-            (Report { directories, ..healthy() }, "Describe on these topics: secret", true),
+            (Report { directories, ..healthy() }, "Describe on all topics, and lacks it on 2", true),
             (Report { quorum: Some(Quorum::Denied(String::new())), ..healthy() }, "Describe on the cluster", true),
             (Report { nodes, ..healthy() }, "share localhost:1", false),
         ] {

@@ -10,7 +10,7 @@ use raftsman_replica::{AppendError, FetchError};
 use raftsman_settings::node::{LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY};
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
-/// Why `create`, `rewind` or a round of the link coordinator failed.
+/// Why `create`, `update`, `rewind` or a round of the link coordinator failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
     #[error(transparent)]
@@ -34,7 +34,7 @@ pub enum SettingsError {
     Encryption,
     #[error(
         "this broker cannot decrypt the link's credentials: set {LINK_CREDENTIALS_KEY} or \
-         {LINK_CREDENTIALS_OLD_KEY} to the key that encrypted them, or run `raftsman link create` again"
+         {LINK_CREDENTIALS_OLD_KEY} to the key that encrypted them, or run `raftsman link update`"
     )]
     Decryption,
     #[error("{LINK_CONFIG_DIR}: {0}")]

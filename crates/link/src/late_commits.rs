@@ -51,13 +51,24 @@ pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups
         let id = reports_of(status, &it.topic).and(image.topic_ids.get(&*it.topic))?;
         let mirror = image.mirrors.get(id).filter(|mirror| mirror.has_switched_cleanly())?;
         let end = mirror.ends.get(it.partition as usize)?.offset;
-        let offset = it.offset?.min(end);
+        let progress = it.progress.as_ref()?.within(0..end);
+        // These offsets are only compared, so the position can stand for the finished ranges.
+        let offset = progress.position();
+        let finished_bounds = progress.finished_bounds.map(|_| Vec::new());
         let (topic_id, mirror_epoch, partition) = (id.0, mirror.epoch, it.partition);
         let first_unread = (offset + group.redelivered).max(mirror.offsets_of(partition).start);
         let has_moved = moved.contains(&(&*group.id, *id, partition, offset));
         let may_skip = is_unverified(round, topic_id) && first_unread < end && !has_moved;
         let replaces_up_to = if may_skip { first_unread } else { Offset::MAX };
-        Some(LinkedOffset { topic_id, mirror_epoch, partition, offset, replaces_up_to, ..Default::default() })
+        Some(LinkedOffset {
+            topic_id,
+            mirror_epoch,
+            partition,
+            offset,
+            finished_bounds,
+            replaces_up_to,
+            metadata: None,
+        })
     };
     let linked = groups.iter().map(|group| LinkedGroup {
         group_id: group.id.clone(),

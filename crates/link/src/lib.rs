@@ -5,7 +5,7 @@
 //!
 //! - Each partition's leader copies the records (`leader`, with one `fetcher` for each source broker).
 //! - One broker, the link coordinator, copies topics, settings and group offsets, and advances
-//!   promotions and failovers (`coordinator`, `synchronizer`, `offsets`). It also accounts for every
+//!   promotions and failovers (`coordinator`, `synchronizer`, `offsets`, `group_settings`). It also accounts for every
 //!   source topic and group (`rules::account`). Its durable state is in the metadata, so any broker can take over.
 //!
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
@@ -14,6 +14,7 @@ mod coordinator;
 mod deleted_records;
 mod error;
 mod fetcher;
+mod group_settings;
 mod late_commits;
 mod leader;
 mod offsets;
@@ -29,6 +30,7 @@ mod synchronizer;
 pub use error::{ClusterError, LinkError, SettingsError, SourceError};
 pub use raftsman_client::link_status::{Summary, problems};
 pub use rules::batches::read_batches;
+pub use rules::group_progress::GroupProgress;
 pub use rules::pages::pages;
 pub use rules::progress::link_coordinator;
 pub use running::{LinkHost, LocalCluster};

@@ -2,6 +2,7 @@
 //!
 //! The group coordinator compares every offset with the stored one in each round. An offset that a
 //! local consumer has advanced beyond the source's is kept, because the group may have moved here.
+//! For a share group, the offset that is compared is [`GroupProgress::position`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,6 +19,7 @@ use tokio::time::Instant;
 
 use crate::error::{ClusterError, SourceError};
 use crate::round::Round;
+use crate::rules::group_progress::GroupProgress;
 use crate::rules::groups::{Evidence, Standing};
 use crate::rules::{note, reports_of};
 use crate::source::{SourceGroup, SourceOffset};
@@ -165,7 +167,7 @@ impl OffsetCopier {
         for group in self.groups.values_mut() {
             group.standings.retain(|(id, _), it| !(it.is_problem(false) && is_final(*id)));
         }
-        self.is_migrating = image.deleted_mirrors_of(link.id).next().is_some();
+        self.is_migrating = image.deleted_mirrors_of(link.id).any(|(_, deleted)| !deleted.is_failed_over);
         for (id, mirror) in image.mirrors.iter().filter(|(_, it)| it.link_id == link.id) {
             self.is_migrating |= mirror.state == LinkState::Promoted;
             if !mirror.state.follows() && mirror.state != LinkState::Paused {
@@ -246,20 +248,21 @@ impl OffsetCopier {
     ) -> Result<Outgoing, SourceError> {
         let has_group_moved = last.standings.values().any(|it| *it == Standing::Moved);
         let mut source = BTreeMap::new();
-        for SourceOffset { topic, partition, offset, metadata } in offsets {
+        for SourceOffset { topic, partition, progress, metadata } in offsets {
             let report = reports_of(status, &topic)
                 .and_then(|reports| reports.get(partition as usize))
                 .filter(|it| it.is_verified);
             let mirror = image.topic_ids.get(&*topic).and_then(|id| Some((*id, image.read_only_mirror(*id)?)));
             let mirror = mirror.filter(|(_, mirror)| mirror.state.follows());
             let (Some(report), Some((topic_id, mirror))) = (report, mirror) else { continue };
-            let Some(offset) = offset else {
+            let Some(progress) = progress else {
                 if mirror.state.is_promoting() {
                     return Err(SourceError::UnstableOffsetCommit);
                 }
                 continue;
             };
             let key = (topic_id.0, partition);
+            let offset = progress.position();
             let evidence = Evidence {
                 before: last.standings.get(&key).copied(),
                 is_migrating: self.is_migrating,
@@ -274,11 +277,13 @@ impl OffsetCopier {
                 false => last.committed.get(&key).copied().unwrap_or(-1),
             };
             source.insert(key, (offset, evidence));
+            let copied = progress.within(mirror.offsets_of(partition).start..report.end_offset);
             group.offsets.push(LinkedOffset {
                 topic_id: topic_id.0,
                 mirror_epoch: mirror.epoch,
                 partition,
-                offset: offset.max(mirror.offsets_of(partition).start).min(report.end_offset),
+                offset: copied.offset,
+                finished_bounds: copied.finished_bounds,
                 metadata,
                 replaces_up_to,
             });
@@ -302,6 +307,8 @@ impl OffsetCopier {
         let sent = groups.iter().map(|it| it.group.clone()).collect();
         let request = CommitLinkOffsetsRequest { sender: host.node_id.0, groups: sent, rewound: rewound.to_vec() };
         let response = host.cluster.commit(broker, request).await;
+        // Without exclusions, the operator could not declare that a group has moved.
+        let allows_moves = self.is_migrating || !features::has_link_accounts(round.image);
         for (index, outgoing) in groups.iter().enumerate() {
             let id = &outgoing.group.group_id;
             let copy = self.groups.entry(id.clone()).or_default();
@@ -312,15 +319,16 @@ impl OffsetCopier {
                     let ahead = if outgoing.has_acknowledged(&kept) { &[][..] } else { &kept[..] };
                     copy.record_stored(&outgoing.group, &kept);
                     copy.record_standings(outgoing, ahead, true);
-                    copy.account(round, id, ahead, copied, notes);
+                    copy.account(round, id, ahead, allows_moves, copied, notes);
                 }
                 Ok(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) => {
                     copy.record_standings(outgoing, &kept, false);
                     if kept.is_empty() {
                         let message = "The offsets are not copied: the group has members in this cluster.";
-                        notes.push(note(NoteKind::MovedGroup, id, message));
+                        let kind = if allows_moves { NoteKind::MovedGroup } else { NoteKind::LocalGroup };
+                        notes.push(note(kind, id, message));
                     } else {
-                        copy.account(round, id, &kept, copied, notes);
+                        copy.account(round, id, &kept, allows_moves, copied, notes);
                     }
                 }
                 code => copied.fail(id, code, notes),
@@ -344,6 +352,7 @@ impl GroupCopy {
         round: &Round<'_>,
         id: &Str,
         ahead: &[&KeptOffset],
+        allows_moves: bool,
         copied: &mut CopiedGroups,
         notes: &mut Vec<LinkNote>,
     ) {
@@ -351,7 +360,8 @@ impl GroupCopy {
             return copied.following.push(id.clone());
         }
         let standing = |it: &KeptOffset| self.standings.get(&(it.topic_id, it.partition));
-        let Some(first) = ahead.iter().find(|it| standing(it).is_none_or(|known| known.is_problem(it.has_members)))
+        let Some(first) =
+            ahead.iter().find(|it| standing(it).is_none_or(|known| known.is_problem(it.has_members && allows_moves)))
         else {
             let message = "The group is further here than in the source cluster, and keeps its offsets.";
             return notes.push(note(NoteKind::MovedGroup, id, message));
@@ -383,7 +393,7 @@ impl GroupCopy {
 
     fn record_stored(&mut self, group: &LinkedGroup, kept: &[&KeptOffset]) {
         let kept = BTreeSet::from_iter(kept.iter().map(|it| (it.topic_id, it.partition)));
-        let sent = group.offsets.iter().map(|it| ((it.topic_id, it.partition), it.offset));
+        let sent = group.offsets.iter().map(|it| ((it.topic_id, it.partition), GroupProgress::of(it).position()));
         self.committed.extend(sent.filter(|(key, _)| !kept.contains(key)));
         if !group.skips_unchanged {
             self.refreshed = Some((Instant::now(), newest_epoch(group)));
@@ -402,10 +412,23 @@ fn newest_epoch(group: &LinkedGroup) -> i64 {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_metadata::MovedOffset;
+    use raftsman_metadata::{DeletedMirror, MovedOffset};
 
     use super::*;
     use crate::rules::account_tests::link;
+
+    #[test]
+    fn a_deleted_topic_shows_a_migration_only_if_it_was_promoted() {
+        let link = link(LinkState::Following);
+        for is_failed_over in [false, true] {
+            let mut image = MetadataImage::default();
+            let deleted = DeletedMirror { source_topic_id: TopicId::ZERO, ends: Vec::new(), is_failed_over };
+            image.deleted_mirrors.insert((link.id, "scratch".into()), deleted.into());
+            let mut copier = OffsetCopier::default();
+            copier.observe(&image, &link);
+            assert_eq!(copier.is_migrating, !is_failed_over);
+        }
+    }
 
     #[test]
     fn a_late_commit_is_no_move_and_a_stale_standing_hides_none() {

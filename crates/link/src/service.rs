@@ -4,10 +4,12 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_client::OffsetAt;
 use raftsman_client::link_status::is_checked_within;
-use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, features};
+use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, SourceProperties, features};
 use raftsman_net::runtime::{BoxFuture, boxed};
+use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync, SourceTopic};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
+use raftsman_types::CollectMap;
 use tokio::task::JoinSet;
 
 use crate::error::{LinkError, SettingsError, SourceError};
@@ -18,7 +20,7 @@ use crate::source::{Source, is_used};
 use crate::status::{add_reports, describe_link, describe_topic};
 use crate::{coordinator, leader, rewind};
 
-/// How long `create` and `rewind` wait for the source cluster.
+/// How long `create`, `update` and `rewind` wait for the source cluster.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// How long `delete` waits for a comparison with the source, and how often it looks.
@@ -147,7 +149,7 @@ impl LinkService {
         })
     }
 
-    /// Reads the source for `create` or `rewind`, and adds what the controller has to know to the request.
+    /// Reads the source for `create`, `update` or `rewind`, and adds what the controller needs to the request.
     ///
     /// # Errors
     /// The settings are invalid, or the source cluster cannot be read.
@@ -160,6 +162,7 @@ impl LinkService {
             let reading = async {
                 match LinkAction::from_name(&request.action) {
                     Some(LinkAction::Rewind) => rewind::prepare(&self.host, request).await,
+                    Some(LinkAction::Update) => self.check_credentials(request).await,
                     _ => self.check(request).await,
                 }
             };
@@ -171,9 +174,25 @@ impl LinkService {
         })
     }
 
+    /// Tries new credentials with the link's stored address and scope.
+    async fn check_credentials(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
+        let image = self.host.image();
+        request.sync = LinkSync::default();
+        // The controller has the error for an unknown link.
+        let Some(link) = image.links.get(&*request.name) else { return Ok(Vec::new()) };
+        let settings = LinkSettings { properties: keep_used_properties(request), ..link.settings.clone() };
+        let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
+        let source = Source::connect(&self.host, &request.name, &settings).await?;
+        let mirrors = image.mirrors_of(link.id).into_iter().filter(|(_, mirror)| !mirror.state.is_writable());
+        let mirrored = Vec::from_iter(mirrors.map(|(topic, _)| Str::copy_from(&topic.name)));
+        request.sync.source_cluster_id = source.survey(&mirrored, &mut notes).await?.cluster_id;
+        notes.retain(|it| it.is_problem || it.kind == NoteKind::Credentials.name());
+        Ok(notes)
+    }
+
     async fn check(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
-        request.properties.retain(|property| is_used(&property.key));
-        let mut settings = LinkSettings {
+        let settings = LinkSettings {
+            properties: keep_used_properties(request),
             bootstrap_servers: request.bootstrap_servers.to_string(),
             topic_pattern: request.topic_pattern.to_string(),
             group_pattern: request.group_pattern.to_string(),
@@ -184,7 +203,6 @@ impl LinkService {
             copies_quotas: request.copies_quotas,
             ..Default::default()
         };
-        settings.properties.0.extend(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())));
         let image = self.host.image();
         let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
         let source = Source::connect(&self.host, &request.name, &settings).await?;
@@ -217,4 +235,10 @@ impl LinkService {
         source.add_access(&settings, &mut request.sync, &mut notes).await?;
         Ok(notes)
     }
+}
+
+/// Removes the properties without effect from the request, and returns the others.
+fn keep_used_properties(request: &mut AlterLinkRequest) -> SourceProperties {
+    request.properties.retain(|property| is_used(&property.key));
+    SourceProperties(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect_map())
 }

@@ -10,6 +10,7 @@ use raftsman_types::TopicId;
 
 use crate::deleted_records::report_deleted_records;
 use crate::error::LinkError;
+use crate::group_settings::{SettingsCopier, reads_of};
 use crate::late_commits::{LateCommits, promoted_offsets};
 use crate::offsets::{CopiedGroups, OffsetCopier};
 use crate::round::Round;
@@ -33,6 +34,7 @@ pub(crate) struct Synchronizer {
     /// Dropped after an error, so that the next round reads renewed certificates.
     source: Option<Source>,
     pub offsets: OffsetCopier,
+    group_settings: SettingsCopier,
     late_commits: LateCommits,
     /// The topic IDs of the previous survey. One source broker with old metadata must not fail a topic.
     topic_ids: BTreeMap<Str, Option<TopicId>>,
@@ -114,12 +116,14 @@ impl Synchronizer {
             notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
         }
         let promoted = promoted_offsets(round, status, &groups);
+        let reads = reads_of(round, &groups);
         let mut copied = self.offsets.copy(round, status, groups, notes).await;
         let late = self.late_commits.check(round, &source.selection, promoted, &mut copied, notes).await;
         if features::has_link_accounts(round.image) {
             let moved_offsets = self.offsets.changed_moves(round.link, late);
             round.send(LinkSync { moved_offsets, ..LinkSync::default() }).await?;
         }
+        copied.is_complete &= self.group_settings.copy(round, source, reads, notes).await?;
         copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         Ok(copied)
     }

@@ -45,6 +45,7 @@ numbered! {
         Sync = 8 "sync",
         Exclude = 9 "exclude",
         Rewind = 10 "rewind",
+        Update = 11 "update",
     }
 }
 
@@ -88,6 +89,8 @@ numbered! {
         Start = 23 "start",
         Redelivery = 24 "redelivery",
         RewindingGroup = 25 "rewinding-group",
+        LocalGroup = 26 "local-group",
+        GroupSettings = 27 "group-settings",
     }
 }
 
@@ -95,7 +98,7 @@ impl NoteKind {
     /// Whether a note of this kind names a group ID as its subject.
     pub fn is_about_group(self) -> bool {
         matches!(self, Self::Group | Self::ActiveGroup | Self::ExcludedGroup | Self::MovedGroup | Self::GroupAhead)
-            || matches!(self, Self::Redelivery | Self::RewindingGroup)
+            || matches!(self, Self::Redelivery | Self::RewindingGroup | Self::LocalGroup | Self::GroupSettings)
     }
 
     /// Whether the subject of a note of this kind is a topic name. If the subject is empty, the note is about the whole

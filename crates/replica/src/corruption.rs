@@ -53,7 +53,9 @@ pub struct QuarantineEntry {
     pub topic: Arc<str>,
     pub path: PathBuf,
     pub bytes: u64,
+    pub kind: &'static str,
     pub reason: &'static str,
+    pub since: WallTime,
     pub expires: WallTime,
 }
 

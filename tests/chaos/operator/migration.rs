@@ -1,6 +1,6 @@
 //! An operator who changes their mind during a migration. Each episode disturbs a link, and ends in a promotion.
 //!
-//! The rule: if `raftsman link promote` exits 0, the destination has every record, group offset and
+//! The rule: if `raftsman link promote` exits 0, the destination has every record, group offset, finished job and
 //! schema in scope. After the remedy that the manual gives, the command has to exit 0.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,8 +10,10 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 
+use super::linked_queue::{JOBS, LinkedQueue};
 use crate::cluster::registry::rig::RegistryCluster;
 use crate::links::rig::{End, LINK, SETTINGS, Side};
+use crate::queues::rig::create_queue;
 
 /// Transactions write to this topic.
 const ORDERS: &str = "orders";
@@ -28,6 +30,8 @@ pub enum Episode {
     GrowAfterPromotion,
     /// One topic is promoted first, and then deleted in the destination, and perhaps created again.
     DeletePromoted,
+    /// A topic is deleted in both clusters without a promotion, and then a trial consumer overtakes the source.
+    DeleteFailedOver,
     DeleteInSource,
     RecreateInSource,
     /// The destination creates a topic before the source does.
@@ -36,12 +40,13 @@ pub enum Episode {
     Failback,
 }
 
-pub const EPISODES: [Episode; 9] = [
+pub const EPISODES: [Episode; 10] = [
     Episode::Cancel,
     Episode::Trial,
     Episode::Drill,
     Episode::GrowAfterPromotion,
     Episode::DeletePromoted,
+    Episode::DeleteFailedOver,
     Episode::DeleteInSource,
     Episode::RecreateInSource,
     Episode::TakeName,
@@ -69,17 +74,24 @@ struct Migration {
     schemas: BTreeMap<i32, String>,
     /// The topics whose applications have moved, so that the source's clients leave them alone.
     moved: BTreeSet<String>,
+    /// Whether the link has promoted a single topic, after which groups may move.
+    is_migrating: bool,
+    queue: LinkedQueue,
     names: u32,
 }
 
 /// Runs each episode once, in a random order.
 pub fn run(seed: u64, episodes: &[Episode]) {
     let [source, destination] = [(); 2].map(|()| {
-        let registry = RegistryCluster::start(1, &SETTINGS);
+        let settings = [&SETTINGS[..], &[("share.coordinator.state.topic.num.partitions", "1")]].concat();
+        let registry = RegistryCluster::start(1, &settings);
         Cluster { side: Side(registry.cluster.access()), registry }
     });
     let (random, topics, schemas, moved) = (StdRng::seed_from_u64(seed), [].into(), [].into(), [].into());
-    let mut migration = Migration { random, source, destination, topics, schemas, moved, names: 0 };
+    create_queue(&source.side);
+    let queue = LinkedQueue::default();
+    let mut migration =
+        Migration { random, source, destination, topics, schemas, moved, is_migrating: false, queue, names: 0 };
     let mut episodes = episodes.to_vec();
     episodes.shuffle(&mut migration.random);
     migration.topics.extend([ORDERS, "quiet"].map(|name| (name.to_owned(), Topic::default())));
@@ -115,13 +127,8 @@ impl Migration {
                 self.moved.remove(&topic);
             }
             Episode::DeletePromoted => self.delete_promoted(),
-            Episode::DeleteInSource => {
-                let topic = self.add_topic();
-                self.source.registry.cluster.tools().delete_topic(&topic);
-                self.topics.remove(&topic);
-                self.attempt();
-                self.link(&format!("failover --topic {topic}"));
-            }
+            Episode::DeleteFailedOver => self.delete_failed_over(),
+            Episode::DeleteInSource => drop(self.delete_in_source()),
             Episode::RecreateInSource => {
                 let topic = self.add_topic();
                 self.source.registry.cluster.tools().delete_topic(&topic);
@@ -154,6 +161,7 @@ impl Migration {
     fn trial(&mut self) {
         self.fail_over();
         self.link("delete");
+        self.is_migrating = false;
         for topic in self.destination.side.run("kafka-topics --list").lines().filter(|name| !name.starts_with('_')) {
             self.destination.registry.cluster.tools().delete_topic(topic);
         }
@@ -167,9 +175,34 @@ impl Migration {
     fn fail_over(&mut self) {
         self.destination.side.wait_for_row("_schemas 0 following");
         self.link("failover");
+        LinkedQueue::drill(&self.destination.side);
         self.destination.side.write(ORDERS, "local");
         let name = self.name();
         register(&self.destination, &name);
+    }
+
+    fn delete_in_source(&mut self) -> String {
+        let topic = self.add_topic();
+        self.source.registry.cluster.tools().delete_topic(&topic);
+        self.topics.remove(&topic);
+        self.attempt();
+        self.link(&format!("failover --topic {topic}"));
+        topic
+    }
+
+    fn delete_failed_over(&mut self) {
+        let topic = self.delete_in_source();
+        self.destination.registry.cluster.tools().delete_topic(&topic);
+        if self.is_migrating {
+            return;
+        }
+        self.write(ORDERS);
+        let side = &self.destination.side;
+        let committed = self.topics[ORDERS].committed.expect("the source's group has committed");
+        wait_until("a healthy link", WAIT_TIMEOUT, || side.try_run(&format!("link promote {LINK} --dry-run")).is_ok());
+        side.commit(ORDERS, committed + 1);
+        self.attempt();
+        side.commit(ORDERS, committed);
     }
 
     fn delete_promoted(&mut self) {
@@ -188,10 +221,12 @@ impl Migration {
     fn fail_back(&mut self) {
         self.finish();
         self.link("delete");
+        self.is_migrating = false;
         // Topics that are out of scope may have different records in the two clusters.
         for cluster in [&self.source, &self.destination] {
             let listed = cluster.side.run("kafka-topics --list");
-            for topic in listed.lines().filter(|name| !name.starts_with('_') && !self.topics.contains_key(*name)) {
+            let is_in_scope = |name: &str| name.starts_with('_') || name == JOBS || self.topics.contains_key(name);
+            for topic in listed.lines().filter(|name| !is_in_scope(name)) {
                 cluster.registry.cluster.tools().delete_topic(topic);
             }
         }
@@ -218,6 +253,7 @@ impl Migration {
         let topic = self.add_topic();
         self.destination.side.promote(&format!("--topic {topic}"));
         self.check(|name| name == topic);
+        self.is_migrating = true;
         self.moved.insert(topic.clone());
         topic
     }
@@ -258,6 +294,9 @@ impl Migration {
                 "promote exited 0, but the group's offset in {name} differs"
             );
         }
+        if is_promoted(JOBS) {
+            self.queue.check(side);
+        }
         for (id, name) in &self.schemas {
             let mut schema = (503, serde_json::Value::Null);
             wait_until("the registry to load", WAIT_TIMEOUT, || {
@@ -296,8 +335,9 @@ impl Migration {
         self.topics.entry(topic.to_owned()).or_default().values.push(value);
     }
 
-    /// The source's clients write and commit in every topic that has not moved, and register a schema.
+    /// The source's clients write and commit in every topic that has not moved, run jobs, and register a schema.
     fn use_source(&mut self) {
+        self.queue.work(&self.source.side, &mut self.random);
         let names: Vec<_> = self.topics.keys().filter(|name| !self.moved.contains(*name)).cloned().collect();
         for name in names {
             self.write(&name);

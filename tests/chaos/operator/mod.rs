@@ -10,6 +10,7 @@ mod actions;
 mod aging;
 mod checks;
 mod coverage;
+mod linked_queue;
 mod links;
 mod machines;
 mod migration;
@@ -247,6 +248,12 @@ fn linked_topics_are_complete_after_each_switch() {
 #[test]
 fn a_promotion_after_a_cancelled_one_or_a_trial_misses_nothing() {
     migration::run(1, &[Episode::Cancel, Episode::Trial]);
+}
+
+#[test]
+#[ignore = "long: waits for a blocked promotion"]
+fn a_promotion_after_a_deleted_mirror_skips_no_records() {
+    migration::run(1, &[Episode::DeleteFailedOver]);
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn health_warns_if_acls_hide_topics_or_the_quorum() {
     );
     wait_for_health(cluster.node(1), true, &["Warning: listeners without authentication", "needs DescribeConfigs"]);
     for (resource, text) in
-        [("--topic=orders", "Describe on these topics: orders"), ("--cluster", "Describe on the cluster")]
+        [("--topic=orders", "Describe on all topics, and lacks it on 1"), ("--cluster", "Describe on the cluster")]
     {
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");

@@ -169,7 +169,7 @@ fn verify_fails_without_permissions_and_health_does_not() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
     create_topic(&cluster, "1");
     for (resource, in_health, in_verify) in [
-        ("--topic=orders", "Describe on these topics", "Not checked: 1 topic without the permission Describe"),
+        ("--topic=orders", "Describe on all topics", "Not checked: 1 topic without the permission Describe"),
         ("--cluster", "Describe on the cluster", "needs Describe on the cluster"),
     ] {
         let allow = format!("kafka-acls --add --allow-principal User:* --operation All {resource}");

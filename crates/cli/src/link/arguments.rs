@@ -20,6 +20,14 @@ pub struct Arguments {
 pub enum Verb {
     /// Start mirroring a source cluster, or replace all options of an existing link.
     Create(Create),
+    /// Replace the credentials for the source. The link keeps its topics, groups and other options.
+    Update {
+        #[command(flatten)]
+        target: Target,
+        /// Client properties file with all TLS and SASL settings for the source cluster.
+        #[arg(long, value_name = "FILE")]
+        source_config: PathBuf,
+    },
     /// List the links with their state and lag.
     List,
     /// Show the state, lag and errors of each mirror topic.
@@ -56,6 +64,9 @@ pub enum Verb {
         /// Also rewind promoted topics, and replace unrelated topics that have a source topic's name.
         #[arg(long)]
         force: bool,
+        /// Do not ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
     },
     /// Remove a link after its promotion or failover. The topics stay.
     Delete {
@@ -143,6 +154,9 @@ pub struct Create {
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
     #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
     pub throttle: Option<i64>,
+    /// Do not ask before removing a pattern from an existing link.
+    #[arg(short, long)]
+    pub yes: bool,
 }
 
 /// The value of `start_at_ms` in the request.

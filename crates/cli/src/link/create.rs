@@ -1,8 +1,11 @@
+use std::path::Path;
+
 use raftsman_client::Client;
-use raftsman_client::link_status::is_writable;
+use raftsman_client::link_status::{DescribedLink, is_writable};
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
+use raftsman_tools::dialog::confirm;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::say;
 
@@ -12,10 +15,9 @@ use super::source_config::source_properties;
 
 pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     let name = &arguments.target.name;
-    let properties = source_properties(arguments.source_config.as_deref())?.into_iter();
     let request = AlterLinkRequest {
         bootstrap_servers: arguments.from.clone().into(),
-        properties: properties.map(|(key, value)| LinkProperty { key: key.into(), value: value.into() }).collect(),
+        properties: link_properties(arguments.source_config.as_deref())?,
         topic_pattern: arguments.topics.clone().unwrap_or_default().into(),
         group_pattern: arguments.groups.clone().unwrap_or_default().into(),
         excluded_topics: arguments.exclude_topics.clone().unwrap_or_default().into(),
@@ -28,6 +30,9 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
         ..arguments.target.request(LinkAction::Create)
     };
     let existing = client.describe_links(Some(name)).await?.pop();
+    if let Some(link) = &existing {
+        confirm_scope(link, &request, arguments.yes)?;
+    }
     let response = client.alter_link(&request).await?;
     print_changes(&response);
     if arguments.start_at != 0 {
@@ -45,18 +50,37 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
         (true, false) if existing.is_some() => say!("Link {name} has the new options."),
         (true, false) => say!("Link {name} mirrors {}. `raftsman link describe` shows its lag.", arguments.from),
     }
-    if let Some(link) = &existing {
-        let exclusions = [
-            ("--exclude-topics", &link.excluded_topics, &request.excluded_topics),
-            ("--exclude-groups", &link.excluded_groups, &request.excluded_groups),
-        ];
-        for (flag, before, _) in exclusions.iter().filter(|(_, before, after)| !before.is_empty() && before != after) {
-            say!("Note: this command replaces {flag} '{before}'.");
-        }
-    }
     if let Some(link) = existing.filter(|link| link.state == "paused" || is_writable(&link.state)) {
-        let remedy = if link.state == "paused" { "resume it" } else { "rewind it, or delete it and create it again" };
+        let remedy = match &*link.state {
+            "paused" => "resume it",
+            _ => "delete it and create it again. Use `rewind` only after a drill: it removes the records written here",
+        };
         say!("Note: link {name} is {}. To mirror new topics, {remedy}.", link.state);
     }
     Ok(())
+}
+
+pub(super) fn link_properties(file: Option<&Path>) -> Result<Vec<LinkProperty>, Failure> {
+    let properties = source_properties(file)?.into_iter();
+    Ok(properties.map(|(key, value)| LinkProperty { key: key.into(), value: value.into() }).collect())
+}
+
+/// Names the patterns that change, and asks if one was omitted.
+fn confirm_scope(link: &DescribedLink, request: &AlterLinkRequest, is_confirmed: bool) -> Result<(), Failure> {
+    let patterns = [
+        ("--topics", &link.topic_pattern, &request.topic_pattern),
+        ("--groups", &link.group_pattern, &request.group_pattern),
+        ("--exclude-topics", &link.excluded_topics, &request.excluded_topics),
+        ("--exclude-groups", &link.excluded_groups, &request.excluded_groups),
+    ];
+    let mut is_widened = false;
+    for (flag, before, after) in patterns.iter().filter(|(_, before, after)| !before.is_empty() && before != after) {
+        say!("Note: this command replaces {flag} '{before}'.");
+        is_widened |= after.is_empty();
+    }
+    if !is_widened {
+        return Ok(());
+    }
+    say!("Warning: an omitted pattern no longer limits the link. `raftsman link update` changes only the credentials.");
+    confirm(is_confirmed || request.validate_only, &format!("Replace all options of link {}", link.name))
 }

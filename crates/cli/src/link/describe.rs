@@ -140,7 +140,7 @@ fn print_options(link: &DescribedLink) {
 pub(super) fn print_topics(link: &DescribedLink) {
     let mut table = table(&["TOPIC", "PARTITIONS", "STATE", "LAG", "LAST-RESPONSE"]);
     for topic in &link.topics {
-        let [state, lag, age] = status(&Summary::of_topic(topic), &topic.state);
+        let [state, lag, age] = status(&Summary::of_topic(link, topic), &topic.state);
         table.push([topic.name.to_string(), topic.partitions.len().to_string(), state, lag, age]);
     }
     table.print();

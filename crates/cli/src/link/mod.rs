@@ -29,6 +29,11 @@ pub fn run(Arguments { target, verb }: &Arguments) -> Result<ExitCode, Failure> 
         let client = &client;
         let work = match verb {
             Verb::Create(arguments) => create::run(client, arguments).boxed_local(),
+            Verb::Update { target, source_config } => {
+                let properties = create::link_properties(Some(source_config))?;
+                change(client, AlterLinkRequest { properties, ..target.request(LinkAction::Update) }, "updated")
+                    .boxed_local()
+            }
             Verb::List => describe::list(client).boxed_local(),
             Verb::Describe { name, topics, partitions } => {
                 describe::run(client, name.as_deref(), topics, *partitions).boxed_local()
@@ -41,7 +46,7 @@ pub fn run(Arguments { target, verb }: &Arguments) -> Result<ExitCode, Failure> 
             Verb::Promote(arguments) => transition::promote(client, arguments).boxed_local(),
             Verb::Failover(arguments) => transition::failover(client, arguments).boxed_local(),
             Verb::Recopy(arguments) => transition::recopy(client, arguments).boxed_local(),
-            Verb::Rewind { transition, force } => rewind::run(client, transition, *force).boxed_local(),
+            Verb::Rewind { transition, force, yes } => rewind::run(client, transition, *force, *yes).boxed_local(),
             Verb::Delete { target, force } => {
                 let request = AlterLinkRequest { force: *force, ..target.request(LinkAction::Delete) };
                 change(client, request, "deleted").boxed_local()

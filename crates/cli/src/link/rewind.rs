@@ -1,11 +1,13 @@
 //! `rewind`, which makes writable topics follow their source again.
 
+use std::io::{IsTerminal, stdin};
 use std::time::{Duration, Instant};
 
 use raftsman_client::link_status::{DescribedLink, is_writable, messages, note_text, problem_notes};
 use raftsman_client::{Client, OffsetAt};
 use raftsman_metadata::{LinkAction, NoteKind};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
+use raftsman_tools::dialog::confirm;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
 use raftsman_types::{Offset, TopicPartition};
@@ -14,10 +16,14 @@ use super::arguments::{Selection, Target, Transition};
 use super::describe::{DRY_RUN, find_checked, print_changes, table};
 use super::transition::wait;
 
-pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result<(), Failure> {
-    let (Selection { target, topics: named }, started) = (&arguments.selection, Instant::now());
-    let response =
-        client.alter_link(&AlterLinkRequest { force, ..arguments.selection.request(LinkAction::Rewind) }).await?;
+pub async fn run(client: &Client, arguments: &Transition, force: bool, is_confirmed: bool) -> Result<(), Failure> {
+    let Selection { target, topics: named } = &arguments.selection;
+    let request = AlterLinkRequest { force, ..arguments.selection.request(LinkAction::Rewind) };
+    if !target.dry_run && !is_confirmed && stdin().is_terminal() {
+        confirm_plan(client, &request).await?;
+    }
+    let started = Instant::now();
+    let response = client.alter_link(&request).await?;
     let following = response.topics.iter().filter(|topic| !is_writable(&topic.state));
     let topics: Vec<String> = following.map(|topic| topic.name.to_string()).collect();
     let skipped = response.notes.iter().filter(|note| note.kind == "name-taken");
@@ -40,7 +46,9 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
     }
     print_changes(&response);
     if target.dry_run {
-        return print_plan(client, &response).await;
+        print_plan(client, &response).await;
+        say!("{DRY_RUN}");
+        return Ok(());
     }
     // The link's state reaches the other brokers meanwhile.
     find_checked(client, &target.name, &[]).await?;
@@ -59,6 +67,19 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool) -> Result
     }
     say!("Link {} follows its source again with {}.", link.name, count(link.topics.len(), "topic"));
     Ok(())
+}
+
+/// Shows what the request would remove, and asks whether to send it.
+async fn confirm_plan(client: &Client, request: &AlterLinkRequest) -> Result<(), Failure> {
+    let plan = client.alter_link(&AlterLinkRequest { validate_only: true, ..request.clone() }).await?;
+    let changed = plan.topics.iter().filter(|topic| topic.is_changed).count();
+    if changed == 0 {
+        return Ok(());
+    }
+    print_changes(&plan);
+    print_plan(client, &plan).await;
+    say!("If production runs in this cluster, do not rewind: link the old cluster to this one instead.");
+    confirm(false, &format!("Remove these records and any later ones, and make {} read-only", count(changed, "topic")))
 }
 
 /// Fails if a topic that was failed over does not follow again.
@@ -112,29 +133,28 @@ fn print_tails(link: &DescribedLink) {
     }
     if has_rows {
         table.print();
-        say!("`raftsman health` lists the directories of the quarantined records, and when they expire.");
+        say!("`raftsman quarantine list` shows when these records expire, and `quarantine export` prints them.");
     } else if link.topics.iter().all(|topic| topic.state != "failed") {
         say!("No partition was truncated.");
     }
 }
 
-async fn print_plan(client: &Client, response: &AlterLinkResponse) -> Result<(), Failure> {
+async fn print_plan(client: &Client, response: &AlterLinkResponse) {
     let mut common_ends = std::collections::BTreeMap::new();
     for topic in response.topics.iter().filter(|topic| topic.is_changed) {
         let at = |partition| TopicPartition { topic: (&*topic.name).into(), partition };
         common_ends.extend((0..).map(at).zip(topic.common_ends.iter().copied()));
     }
-    let mut table = table(&["TOPIC", "PARTITION", "WOULD-QUARANTINE"]);
+    let mut table = table(&["TOPIC", "PARTITION", "WOULD-QUARANTINE", "OFFSETS"]);
     for (at, listed) in client.list_offsets(common_ends.keys().cloned(), OffsetAt::Latest).await {
-        let tail = match listed {
-            Ok(Some(end)) => tail(common_ends[&at], end.offset),
+        let common_end = common_ends[&at];
+        let [tail, offsets] = match listed {
+            Ok(Some(end)) => [tail(common_end, end.offset), (end.offset - common_end).max(0).to_string()],
             // The rewind adds the partitions that only the source has.
             Err(error) if error.code() == Some(raftsman_types::ErrorCode::UnknownTopicOrPartition) => continue,
-            _ => "unknown".to_owned(),
+            _ => ["unknown"; 2].map(str::to_owned),
         };
-        table.push([at.topic.to_string(), at.partition.to_string(), tail]);
+        table.push([at.topic.to_string(), at.partition.to_string(), tail, offsets]);
     }
     table.print();
-    say!("{DRY_RUN}");
-    Ok(())
 }

@@ -247,7 +247,10 @@ fn print_omissions(link: &DescribedLink) {
     for note in problem_notes(link).into_iter().chain(notes(link, is_omission)) {
         say!("Warning: not copied: {note}");
     }
-    for note in notes(link, |kind| matches!(kind, "unchecked" | "moved-group" | "start" | "redelivery")) {
+    let is_warning = |kind: &str| {
+        matches!(kind, "unchecked" | "moved-group" | "local-group" | "group-settings" | "start" | "redelivery")
+    };
+    for note in notes(link, is_warning) {
         say!("Warning: {note}");
     }
 }

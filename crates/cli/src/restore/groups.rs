@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::{StreamExt, stream};
 use raftsman_client::{Client, ClientError, OffsetAt, Offsets};
 use raftsman_coordinator::runtime::{Machine, Record as _};
-use raftsman_coordinator::share_state::{self, ACKNOWLEDGED, ARCHIVED, ShareState, Stored};
+use raftsman_coordinator::share_state::{self, ShareState, Stored};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
 use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
@@ -42,12 +42,8 @@ struct Progress {
 
 impl Progress {
     fn of_share_group(stored: &Stored) -> Progress {
-        let mut batches = stored.batches.clone();
-        batches.retain(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED) && batch.last >= stored.start);
-        let finished = batches.chunk_by(|a, b| a.last == b.first - 1).map(|adjacent| FinishedRange {
-            first_offset: adjacent[0].first.max(stored.start),
-            last_offset: adjacent[adjacent.len() - 1].last,
-        });
+        let ranges = stored.finished_ranges().into_iter();
+        let finished = ranges.map(|range| FinishedRange { first_offset: range.start, last_offset: range.end - 1 });
         Progress { offset: stored.start, finished: finished.collect() }
     }
 

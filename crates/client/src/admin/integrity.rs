@@ -1,10 +1,12 @@
-//! Corruption and scrubbing, which only Raftsman reports.
+//! Corruption, scrubbing and the quarantine, which only Raftsman reports.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityRequest, DescribeIntegrityResponse};
+use raftsman_protocol::messages::describe_quarantine::{DescribeQuarantineRequest, DescribeQuarantineResponse};
+use raftsman_protocol::messages::read_quarantine::{ReadQuarantineRequest, ReadQuarantineResponse};
 use raftsman_protocol::messages::verify_replicas::{VerifiedReplica, VerifyReplicasRequest};
 
 use crate::connection::check;
@@ -43,6 +45,41 @@ impl Client {
             let response = self.scrubbing_connection(Some(node_id)).await?.request_slow(request, 0, timeout).await?;
             check(response.error_code, None, || "verifying replicas needs Alter on the cluster".to_owned())?;
             Ok(response.replicas)
+        })
+    }
+
+    /// The directories in a broker's quarantine.
+    ///
+    /// # Errors
+    /// The broker rejected the request or did not respond. `UNSUPPORTED_VERSION` if its release is too old.
+    pub fn describe_quarantine<'a>(
+        &'a self,
+        node_id: i32,
+        request: &'a DescribeQuarantineRequest,
+    ) -> BoxFuture<'a, Result<DescribeQuarantineResponse, ClientError>> {
+        Box::pin(async move {
+            let connection = self.connection(node_id, Lane::Ordinary).await?;
+            let response =
+                self.require_level(connection, 5, "`raftsman quarantine`").await?.request(request, 0).await?;
+            check(response.error_code, None, || "this needs Describe on the cluster and the topic".to_owned())?;
+            Ok(response)
+        })
+    }
+
+    /// A page of a directory that [`describe_quarantine`](Client::describe_quarantine) has listed.
+    ///
+    /// # Errors
+    /// The broker rejected the request or did not respond.
+    pub fn read_quarantine<'a>(
+        &'a self,
+        node_id: i32,
+        request: &'a ReadQuarantineRequest,
+    ) -> BoxFuture<'a, Result<ReadQuarantineResponse, ClientError>> {
+        Box::pin(async move {
+            let response = self.connection(node_id, Lane::Ordinary).await?.request(request, 0).await?;
+            let denied = || "reading the quarantine needs Alter on the cluster and Read on the topic".to_owned();
+            check(response.error_code, response.error_message.as_deref(), denied)?;
+            Ok(response)
         })
     }
 

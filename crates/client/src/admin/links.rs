@@ -32,6 +32,7 @@ impl Client {
         Box::pin(self.retried(what, move || async move {
             // An older broker would silently drop the exclusions and the start position.
             let connection = match request.excluded_topics.is_empty() && request.excluded_groups.is_empty() {
+                true if request.action == "update" => self.connection_at_level(5, "`link update`").await?,
                 true if request.start_at_ms != 0 => self.connection_at_level(4, "--start-at").await?,
                 true => self.link_connection().await?,
                 false => self.connection_at_level(4, "exclusions in cluster links").await?,

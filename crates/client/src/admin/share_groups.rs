@@ -11,7 +11,8 @@ use raftsman_protocol::messages::delete_share_group_offsets::{
     DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic,
 };
 use raftsman_protocol::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribedWaiting,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsResponsePartition, DescribedWaiting,
 };
 use raftsman_protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use raftsman_types::{CollectMap, TopicPartition};
@@ -93,8 +94,32 @@ impl Client {
     /// # Errors
     /// `GROUP_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn share_offsets(&self, group_id: &str) -> Result<BTreeMap<TopicPartition, ShareOffset>, ClientError> {
+        let offset = |found: DescribeShareGroupOffsetsResponsePartition| ShareOffset {
+            start: known(found.start_offset),
+            lag: known(found.lag),
+            leader_epoch: (found.start_offset >= 0).then_some(found.leader_epoch),
+            may_wait: found.may_wait,
+            waiting: waiting_records(&found.waiting),
+        };
+        Ok(self
+            .share_partitions(group_id, false)
+            .await?
+            .into_iter()
+            .map(|(at, found)| (at, offset(found)))
+            .collect_map())
+    }
+
+    /// The partitions that a share group reads. Kafka and Raftsman before 0.4 ignore `includes_finished`.
+    ///
+    /// # Errors
+    /// As [`Client::share_offsets`].
+    pub async fn share_partitions(
+        &self,
+        group_id: &str,
+        includes_finished: bool,
+    ) -> Result<BTreeMap<TopicPartition, DescribeShareGroupOffsetsResponsePartition>, ClientError> {
         let group = DescribeShareGroupOffsetsRequestGroup { group_id: Str::copy_from(group_id), topics: None };
-        let request = DescribeShareGroupOffsetsRequest { groups: vec![group], ..Default::default() };
+        let request = DescribeShareGroupOffsetsRequest { groups: vec![group], includes_finished, ..Default::default() };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
@@ -106,14 +131,7 @@ impl Client {
                     let at =
                         TopicPartition { topic: topic.topic_name.as_str().into(), partition: found.partition_index };
                     check(found.error_code, found.error_message.as_deref(), || format!("the offset of {at}"))?;
-                    let offset = ShareOffset {
-                        start: known(found.start_offset),
-                        lag: known(found.lag),
-                        leader_epoch: (found.start_offset >= 0).then_some(found.leader_epoch),
-                        may_wait: found.may_wait,
-                        waiting: waiting_records(&found.waiting),
-                    };
-                    offsets.insert(at, offset);
+                    offsets.insert(at, found.clone());
                 }
             }
             Ok(offsets)

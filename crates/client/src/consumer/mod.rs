@@ -20,7 +20,7 @@ pub use options::{ConsumerOptions, OffsetReset, StartAt};
 use crate::{Client, ClientError, ConsumerRecord};
 use fetcher::Command;
 pub use fetcher::Fetcher;
-pub(crate) use response::records_of;
+pub use response::records_of;
 
 /// Batches of records that may wait for [`Consumer::poll`].
 const BATCHES_AHEAD: usize = 8;

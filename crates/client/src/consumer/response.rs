@@ -15,7 +15,10 @@ use crate::{ClientError, ConsumerRecord};
 /// Returns the records from offset `from` on, and the next position. Batches are checked against
 /// their CRC. The position also moves over what is left out: control batches, records before `from`
 /// (the server sends whole batches), and records of `aborted` transactions.
-pub(crate) fn records_of(
+///
+/// # Errors
+/// A batch is corrupt.
+pub fn records_of(
     at: &TopicPartition,
     bytes: Bytes,
     from: i64,

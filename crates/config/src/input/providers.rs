@@ -1,10 +1,12 @@
 //! Resolves placeholders like `${env:PASSWORD}` with Kafka's config providers (KIP-421, KIP-993).
 //! Unlike in Kafka, a placeholder without a value is an error: it would become the password itself.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use raftsman_metadata::NamePattern;
+use raftsman_net::Redaction;
 use raftsman_settings::node;
 use raftsman_settings::syntax::{Placeholder, elements, properties};
 use raftsman_types::CollectMap;
@@ -21,19 +23,20 @@ const PATHS: &str = "param.allowed.paths";
 pub(super) struct Providers<'a> {
     settings: BTreeMap<String, String>,
     variables: &'a Variables,
+    redaction: RefCell<Redaction>,
 }
 
-/// Replaces the placeholders in a client's properties.
+/// Replaces the placeholders in a client's properties. The result hides their values in messages.
 ///
 /// # Errors
 /// A placeholder has no value. The message names the property and says what to do.
-pub fn resolve_placeholders(properties: &mut BTreeMap<String, String>) -> Result<(), String> {
+pub fn resolve_placeholders(properties: &mut BTreeMap<String, String>) -> Result<Redaction, String> {
     let variables = process_environment().collect_map();
     let providers = Providers::new(properties.iter(), &variables);
     for (key, value) in properties.iter_mut().filter(|(key, _)| !key.starts_with(KEY)) {
         *value = providers.resolve(value).map_err(|why| format!("{key}: {why}"))?;
     }
-    Ok(())
+    Ok(providers.redaction.into_inner())
 }
 
 /// Whether the key is the class of a provider or one of its parameters.
@@ -48,7 +51,11 @@ impl<'a> Providers<'a> {
         variables: &'a Variables,
     ) -> Providers<'a> {
         let own = settings.filter(|(key, value)| key.starts_with(KEY) && !value.is_empty());
-        Providers { settings: own.map(|(key, value)| (key.clone(), value.clone())).collect_map(), variables }
+        Providers {
+            settings: own.map(|(key, value)| (key.clone(), value.clone())).collect_map(),
+            variables,
+            redaction: RefCell::default(),
+        }
     }
 
     /// The text with values in place of its placeholders.
@@ -76,7 +83,9 @@ impl<'a> Providers<'a> {
                  DirectoryConfigProvider are built in"
             )),
         };
-        value.map_err(|why| format!("{written} has no value: {why}"))
+        let value = value.map_err(|why| format!("{written} has no value: {why}"))?;
+        self.redaction.borrow_mut().add(&value, written);
+        Ok(value)
     }
 
     fn variable(&self, &Placeholder { provider, path, key, .. }: &Placeholder<'_>) -> Result<String, String> {

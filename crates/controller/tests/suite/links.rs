@@ -10,7 +10,7 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::alter_link::{
     AlterLinkRequest, AlterLinkResponse, GrownTopic, LinkProperty, LinkSync, MirrorUpdate, SourceAcl, SourceConfig,
-    SourceLog, SourceTopic, UpdatedEnd, UpdatedFailure,
+    SourceGroupConfig, SourceGroupConfigs, SourceLog, SourceTopic, UpdatedEnd, UpdatedFailure,
 };
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
@@ -246,11 +246,31 @@ fn topics_need_their_own_permissions() {
     world.image.allow_all_but("alice", &[(Operation::Delete, Resource::Topic("orders"))]);
     assert!(rejection(world, request("recopy", &["orders"])).contains("Delete permission"));
     world.image.allow_all_but("alice", &["orders", "secret"].map(|name| (Operation::Alter, Resource::Topic(name))));
-    for action in ["create", "pause", "resume", "promote", "failover", "delete"] {
+    for action in ["create", "update", "pause", "resume", "promote", "failover", "delete"] {
         assert!(rejection(world, request(action, &[])).contains("Alter permission"), "{action}");
     }
     let response = sync(world, |sync| sync.topics = vec![source("secret", 1)]);
     assert!(!response.is_changed && response.notes[0].kind == "permission");
+}
+
+#[test]
+fn group_settings_are_checked_like_a_change_by_the_links_owner() {
+    let world = &mut linked();
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    let dead_letters = "errors.deadletterqueue.topic.name";
+    for (key, denied, expected) in [
+        (dead_letters, Some((Operation::AlterConfigs, Resource::Group("workers"))), Some("group-settings")),
+        (dead_letters, Some((Operation::Write, Resource::Topic("dlq.jobs"))), Some("group-settings")),
+        ("share.delivery.order", None, Some("group")),
+        (dead_letters, None, None),
+    ] {
+        world.image.allow_all_but("alice", denied.as_slice());
+        let configs = vec![SourceGroupConfig { key: key.into(), value: "dlq.jobs".into() }];
+        let group = SourceGroupConfigs { group_id: "workers".into(), configs };
+        let response = sync(world, |sync| sync.group_configs.push(group));
+        assert_eq!(response.notes.first().map(|note| &*note.kind), expected, "{response:?}");
+        assert_eq!(world.image.configs.contains_key(&ConfigResource::group("workers")), expected.is_none());
+    }
 }
 
 #[test]

@@ -18,7 +18,7 @@ pub(crate) async fn links(user: ConsoleUser) -> HandlerResult {
 }
 
 fn describe(link: &DescribedLink) -> Value {
-    let mut topics: Vec<_> = link.topics.iter().map(|topic| (topic, Summary::of_topic(topic))).collect();
+    let mut topics: Vec<_> = link.topics.iter().map(|topic| (topic, Summary::of_topic(link, topic))).collect();
     topics.stable_sort_by_key(|(_, summary)| Reverse((summary.failed > 0, summary.is_unavailable)));
     let topics = topics.iter().take(TOPICS_PER_LINK);
     let mut view = status(&link.name, &link.state, &Summary::of_link(link));

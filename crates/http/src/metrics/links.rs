@@ -12,6 +12,7 @@ use super::table::{
 pub(super) fn write(page: &mut Page, links: &[DescribedLink]) {
     let mut mirrors = Vec::new();
     for (link, topic) in links.iter().flat_map(|link| link.topics.iter().map(move |topic| (link, topic))) {
+        let summary = Summary::of_topic(link, topic);
         let (link, name) = (Label::Text(&link.name), Label::Text(&topic.name));
         let mut states: BTreeMap<&str, u64> = BTreeMap::new();
         for partition in &topic.partitions {
@@ -20,7 +21,7 @@ pub(super) fn write(page: &mut Page, links: &[DescribedLink]) {
         for (state, count) in states {
             page.sample(&LINK_PARTITIONS, [link, name, state.into()], count);
         }
-        mirrors.push(([link, name], Summary::of_topic(topic)));
+        mirrors.push(([link, name], summary));
     }
     // NaN also makes a sum over brokers or topics unknown, whereas a missing sample would lower the sum.
     let mut add = |metric, value: fn(&Summary) -> Option<f64>| {

@@ -23,6 +23,9 @@ const MAX_RESPONSE_AGE: Duration = Duration::from_secs(10);
 /// A new leader reports the source as unavailable if it has had no response for this long.
 const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// A copy that is behind is `stalled` if the source's responses have not advanced it for this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// A promotion assumes that producers have stopped when no record has arrived for this long.
 const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
@@ -111,6 +114,8 @@ pub struct PartitionCopy {
     observed_at: MonotonicTime,
     /// The last append or change of the mirror state.
     changed_at: MonotonicTime,
+    /// The log end, and since when the source has reported records after it.
+    behind_since: Option<(Offset, MonotonicTime)>,
     /// The log end before the last append. Fetching waits for its commit, which bounds the memory.
     must_commit: Offset,
     /// See `Mirror::complete_at`.
@@ -134,6 +139,7 @@ impl PartitionCopy {
             has_responded: false,
             observed_at: now,
             changed_at: now,
+            behind_since: None,
             must_commit: 0,
             complete_at: view.complete_at,
             milestone: None,
@@ -260,6 +266,8 @@ impl PartitionCopy {
                 (self.source_start, self.source_end) = (start.max(self.source_start), end);
                 (self.error, self.responded_at, self.observed_at) = (None, now.monotonic, sent.monotonic);
                 self.has_responded = true;
+                let earlier = self.behind_since.filter(|(offset, _)| *offset == log.end);
+                self.behind_since = (end > log.end).then(|| earlier.unwrap_or((log.end, now.monotonic)));
                 self.fetched(now, sent.wall, log, batches)
             }
         };
@@ -393,7 +401,12 @@ impl PartitionCopy {
         status.lag = if is_fresh { (self.source_end - log.high_watermark).max(0) } else { -1 };
         let is_steady = matches!(self.view.state, LinkState::Following | LinkState::Paused);
         let error = self.error.as_ref().map(CopyError::to_string);
+        let is_stalled =
+            self.behind_since.is_some_and(|(end, since)| end == log.end && now.since(since) > STALL_TIMEOUT);
         let (state, message) = match &error {
+            _ if is_fresh && is_steady && is_stalled => {
+                ("stalled", Some("the source has newer records, but sends none"))
+            }
             _ if is_fresh || !self.needs_source() => (self.view.state.name(), obstacle.filter(|_| !is_steady)),
             Some(error) => ("unavailable", Some(error.as_str())),
             None if !self.has_responded && age > FIRST_RESPONSE_TIMEOUT => ("unavailable", obstacle),

@@ -320,3 +320,15 @@ fn old_formats_are_converted_and_a_partial_batch_is_dropped() {
     legacy[26] = b'w';
     assert!(read_batches(legacy.to_vec().into()).is_err());
 }
+
+#[test]
+fn a_source_that_responds_without_its_newer_records_is_not_followed() {
+    let mut rig = Rig::with_ten_records();
+    for (end, expected) in [(10, "following"), (10, "following"), (11, "following"), (11, "stalled")] {
+        rig.wait(31_000);
+        rig.copy.step(rig.now, &rig.log, CopyEvent::Fetched { sent: rig.now, start: 0, end, batches: Vec::new() });
+        let mut status = DescribedMirrorPartition::default();
+        rig.copy.describe(rig.now.monotonic, Some(&rig.log), &mut status);
+        assert_eq!(&*status.state, expected);
+    }
+}

@@ -58,11 +58,12 @@ impl Evidence {
 }
 
 impl Standing {
-    /// Whether the group would skip records after a switch. `has_members` refers to this cluster.
-    pub fn is_problem(self, has_members: bool) -> bool {
+    /// Whether the group would skip records after a switch. A group `may_have_moved` if it has members in this cluster
+    /// after a promotion.
+    pub fn is_problem(self, may_have_moved: bool) -> bool {
         match self {
             Standing::Following | Standing::Moved => false,
-            Standing::Ahead | Standing::RunsInBoth => !has_members,
+            Standing::Ahead | Standing::RunsInBoth => !may_have_moved,
             Standing::LeftOver => true,
         }
     }

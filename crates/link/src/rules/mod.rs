@@ -7,6 +7,7 @@ pub mod batches;
 pub mod copy;
 #[cfg(test)]
 mod copy_tests;
+pub mod group_progress;
 pub mod groups;
 pub mod pages;
 pub mod positions;

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use raftsman_config::resolve_placeholders;
 use raftsman_metadata::{MetadataImage, NoteKind, SourceProperties, features};
+use raftsman_net::Redaction;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_settings::node::{LINK_CREDENTIALS_KEY, SASL_JAAS_CONFIG};
@@ -42,7 +43,7 @@ pub struct CredentialSettings {
 }
 
 impl CredentialSettings {
-    /// Encrypts the properties of a `create` request. Without a key, returns a warning about their secrets.
+    /// Encrypts the properties of a `create` or `update` request. Without a key, returns a warning about their secrets.
     pub(crate) fn protect(
         &self,
         image: &MetadataImage,
@@ -62,7 +63,7 @@ impl CredentialSettings {
             let message = format!(
                 "The credentials in {secrets} are stored unencrypted in this cluster's metadata log. Set \
                  {LINK_CREDENTIALS_KEY} on all brokers, or use a reference that the brokers resolve, such as \
-                 ${{env:{VARIABLE_PREFIX}PASSWORD}}. Then run `create` again."
+                 ${{env:{VARIABLE_PREFIX}PASSWORD}}. Then run `raftsman link update`."
             );
             return Ok(Some(note(NoteKind::Credentials, "", &message)));
         };
@@ -81,7 +82,11 @@ impl CredentialSettings {
     }
 
     /// Decrypts stored properties, and resolves their references. Reads files, and so blocks.
-    pub(super) fn open(&self, link: &str, stored: &SourceProperties) -> Result<SourceProperties, SettingsError> {
+    pub(super) fn open(
+        &self,
+        link: &str,
+        stored: &SourceProperties,
+    ) -> Result<(SourceProperties, Redaction), SettingsError> {
         let mut properties = match stored.0.get(ENCRYPTED) {
             None => stored.0.clone(),
             Some(text) => {
@@ -89,13 +94,11 @@ impl CredentialSettings {
                 secrets.find_map(|secret| decrypt(secret, link, text)).ok_or(SettingsError::Decryption)?
             }
         };
-        if properties.remove(REFERENCES).is_some() {
-            self.resolve(&mut properties)?;
-        }
-        Ok(SourceProperties(properties))
+        let redaction = properties.remove(REFERENCES).map(|_| self.resolve(&mut properties)).transpose()?;
+        Ok((SourceProperties(properties), redaction.unwrap_or_default()))
     }
 
-    fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<(), SettingsError> {
+    fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<Redaction, SettingsError> {
         let mut providers = vec![("env", "EnvVar", "allowlist.pattern", format!("{VARIABLE_PREFIX}.*"))];
         if let Some(dir) = self.config_dir.as_ref().filter(|dir| !dir.as_os_str().is_empty()) {
             let dir = std::path::absolute(dir).map_err(|error| SettingsError::ConfigDir(error.into()))?;
@@ -108,10 +111,10 @@ impl CredentialSettings {
             properties.insert(format!("config.providers.{name}.class"), format!("{class}ConfigProvider"));
             properties.insert(format!("config.providers.{name}.param.{parameter}"), allowed);
         }
-        resolve_placeholders(properties)
+        let redaction = resolve_placeholders(properties)
             .map_err(|why| SettingsError::UnresolvedReference { why, prefix: VARIABLE_PREFIX })?;
         properties.retain(|key, _| !key.starts_with("config.providers"));
-        Ok(())
+        Ok(redaction)
     }
 }
 
@@ -171,7 +174,7 @@ mod tests {
         let open = |key: &str, old_key: &str, link: &str, text: &str| {
             let settings =
                 CredentialSettings { config_dir: None, key: Some(key.into()), old_key: Some(old_key.into()) };
-            settings.open(link, &SourceProperties(properties(&[(ENCRYPTED, text)]))).map(|it| it.0)
+            settings.open(link, &SourceProperties(properties(&[(ENCRYPTED, text)]))).map(|(opened, _)| opened.0)
         };
         assert_eq!(open("first", "other", "east", &text).unwrap(), clear);
         assert_eq!(open("second", "first", "east", &text).unwrap(), clear);
@@ -212,7 +215,7 @@ mod tests {
             CredentialSettings { config_dir: config_dir.cloned(), ..Default::default() }.open("east", &stored)
         };
         let inside = "${file:ROOT/links/secret:password}";
-        assert_eq!(open(inside, Some(&allowed)).unwrap().0, properties(&[("ssl.key.password", "b")]));
+        assert_eq!(open(inside, Some(&allowed)).unwrap().0.0, properties(&[("ssl.key.password", "b")]));
         assert!(open(inside, None).is_err());
         for outside in ["${file:ROOT/secret:password}", "${dir:ROOT/links/..:secret}", "${env:PATH}"] {
             assert!(open(outside, Some(&allowed)).unwrap_err().to_string().contains("does not allow"), "{outside}");

@@ -7,10 +7,11 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
-use raftsman_types::{ErrorCode, Offset};
+use raftsman_types::ErrorCode;
 
 use super::Source;
 use crate::error::SourceError;
+use crate::rules::group_progress::GroupProgress;
 use crate::rules::note;
 
 const LIST_GROUPS_VERSION: i16 = 5;
@@ -34,7 +35,7 @@ pub(crate) struct SourceOffset {
     pub topic: Str,
     pub partition: i32,
     /// `None` while a transaction is committing another offset.
-    pub offset: Option<Offset>,
+    pub progress: Option<GroupProgress>,
     pub metadata: Option<Str>,
 }
 
@@ -68,10 +69,10 @@ impl Source {
             );
             notes.push(note(NoteKind::Redelivery, &group.id, &message));
         }
-        for group in groups.iter().filter(|group| group.may_wait && !group.has_members) {
-            let message = "Group settings are not copied. If the share group uses share.retry.backoff.ms or \
-                           share.delivery.order, set them in this cluster before its members start.";
-            notes.push(note(NoteKind::Redelivery, &group.id, message));
+        for group in groups.iter().filter(|group| group.may_wait && !self.copies_queues) {
+            let message = "Group settings are not copied below raftsman.metadata.version=5. Upgrade this cluster, or \
+                           set them here before the group's members start.";
+            notes.push(note(NoteKind::GroupSettings, &group.id, message));
         }
         Ok(groups)
     }
@@ -124,9 +125,9 @@ async fn committed_offsets(
     let mut offsets = Vec::new();
     for topic in response.topics {
         for partition in topic.partitions {
-            let offset = match ErrorCode::from_code(partition.error_code) {
+            let progress = match ErrorCode::from_code(partition.error_code) {
                 ErrorCode::None if partition.committed_offset < 0 => continue,
-                ErrorCode::None => Some(partition.committed_offset),
+                ErrorCode::None => Some(GroupProgress::at(partition.committed_offset)),
                 ErrorCode::UnstableOffsetCommit => None,
                 _ => return Err(SourceError::from_code(partition.error_code)),
             };
@@ -134,7 +135,7 @@ async fn committed_offsets(
             offsets.push(SourceOffset {
                 topic: topic.name.clone(),
                 partition: partition.partition_index,
-                offset,
+                progress,
                 metadata,
             });
         }

@@ -1,6 +1,7 @@
 //! Requests to the source cluster, other than those for records.
 
 mod credentials;
+mod group_settings;
 mod groups;
 mod logs;
 mod properties;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_config::join_host_port;
-use raftsman_metadata::LinkSettings;
+use raftsman_metadata::{LinkSettings, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 
@@ -32,6 +33,8 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Source {
     pub client: Client,
     pub selection: Selection,
+    /// Whether this cluster can take the finished records and the settings of share groups.
+    pub copies_queues: bool,
     /// `None` while a link is being created.
     cluster_id: Option<Arc<str>>,
     addresses: Arc<Mutex<Vec<String>>>,
@@ -51,13 +54,14 @@ impl Source {
     pub async fn connect(host: &LinkHost, name: &str, settings: &LinkSettings) -> Result<Source, SourceError> {
         let (selection, options) = (Selection::of(settings)?, client_options(host, name, settings).await?);
         let client = Client::connect(&settings.bootstrap_servers, options).await?;
-        Ok(Source { client, selection, cluster_id: None, addresses: Arc::default() })
+        let copies_queues = features::links_copy_queues(&host.image());
+        Ok(Source { client, selection, copies_queues, cluster_id: None, addresses: Arc::default() })
     }
 
     /// The `kept` client, or a new one.
     pub async fn of(link: &RunningLink, kept: Option<Source>) -> Result<Source, SourceError> {
         if let Some(kept) = kept {
-            return Ok(kept);
+            return Ok(Source { copies_queues: features::links_copy_queues(&link.host.image()), ..kept });
         }
         let (mut settings, addresses) = (link.link.settings.clone(), link.source_addresses.clone());
         let mut servers = addresses.lock().clone();

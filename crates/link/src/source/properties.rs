@@ -31,15 +31,17 @@ pub(super) fn client_options(
     stored: &SourceProperties,
     credentials: &CredentialSettings,
 ) -> Result<ClientOptions, SettingsError> {
-    let (properties, config_dir) = (&credentials.open(link, stored)?, credentials.config_dir.as_deref());
-    let auth = login_module(properties)?;
+    let (properties, redaction) = credentials.open(link, stored)?;
+    let auth = login_module(&properties)?;
     let property = |key: &str| {
         if key == node::SASL_JAAS_CONFIG.name() { Some(auth.to_owned()) } else { properties.0.get(key).cloned() }
     };
     // The options of a login module can name the stores for an OAuth provider.
     let modules = jaas::parse(auth).map_err(SettingsError::InvalidJaasConfig)?;
     for (key, value) in properties.0.iter().chain(modules.iter().flat_map(|module| &module.options)) {
-        check_file(key, value, config_dir)?;
+        if !is_allowed(key, value, credentials.config_dir.as_deref()) {
+            return Err(SettingsError::FileOutsideConfigDir { key: redaction.apply(key) });
+        }
     }
     let millis = |key: &'static str, default: u32| match property(key).map_or(Ok(default), |text| text.trim().parse()) {
         Ok(ms @ 1..) => Ok(Duration::from_millis(ms.into())),
@@ -47,7 +49,8 @@ pub(super) fn client_options(
     };
     Ok(ClientOptions {
         client_id: property(CLIENT_ID).unwrap_or_else(|| format!("raftsman-link-{link}")),
-        security: client_security(&format!("cluster link {link}"), &property).map_err(SettingsError::Security)?,
+        security: client_security(&format!("cluster link {link}"), &property, &redaction)
+            .map_err(SettingsError::Security)?,
         connect_timeout: millis(CONNECT_TIMEOUT, 5_000)?,
         request_timeout: millis(REQUEST_TIMEOUT, 30_000)?,
         checks_node: ClientOptions::node_check_from(|key| properties.0.get(key).map(String::as_str))
@@ -68,23 +71,43 @@ fn login_module(properties: &SourceProperties) -> Result<&str, SettingsError> {
     }
 }
 
-/// Otherwise a link could send any file of the broker as a token, or authenticate with the broker's key.
-fn check_file(key: &str, value: &str, config_dir: Option<&Path>) -> Result<(), SettingsError> {
+/// A file must be below `config_dir`. Otherwise a link could send any file of the broker as a token, or
+/// authenticate with the broker's key.
+fn is_allowed(key: &str, value: &str, config_dir: Option<&Path>) -> bool {
     let path = match value.trim().strip_prefix("file:") {
         Some(url) if key.ends_with(".url") => url.strip_prefix("//").unwrap_or(url).replace("%20", " "),
         _ if !value.is_empty() && (key.ends_with(".location") || key.starts_with("-D")) => value.to_owned(),
-        _ => return Ok(()),
+        _ => return true,
     };
     let stays_inside = Path::new(&path).components().all(|part| part != Component::ParentDir);
-    if stays_inside && config_dir.is_some_and(|dir| !dir.as_os_str().is_empty() && Path::new(&path).starts_with(dir)) {
-        return Ok(());
-    }
-    Err(SettingsError::FileOutsideConfigDir { key: key.to_owned() })
+    stays_inside && config_dir.is_some_and(|dir| !dir.as_os_str().is_empty() && Path::new(&path).starts_with(dir))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_error_quotes_a_resolved_reference() {
+        let directory = tempfile::tempdir().unwrap();
+        let credentials = CredentialSettings { config_dir: Some(directory.path().into()), ..Default::default() };
+        let reference = format!("${{dir:{}:secret}}", directory.path().display());
+        for secret in ["hunter2", " Hunter2\n", "ü\thunter2\"", "hunter2,more"] {
+            std::fs::write(directory.path().join("secret"), secret).unwrap();
+            for key in ["sasl.mechanism", "security.protocol", "sasl.login.class", "ssl.enabled.protocols"] {
+                let properties = [
+                    (SourceProperties::REFERENCES, "true"),
+                    ("security.protocol", if key.starts_with("ssl.") { "SSL" } else { "SASL_PLAINTEXT" }),
+                    ("sasl.mechanism", "SCRAM-SHA-256"),
+                    ("sasl.jaas.config", "ScramLoginModule required username=a password=b;"),
+                    (key, reference.as_str()),
+                ];
+                let stored = SourceProperties(properties.map(|(key, value)| (key.to_owned(), value.to_owned())).into());
+                let error = client_options("east", &stored, &credentials).expect_err(key).to_string();
+                assert!(error.contains(key) && !error.to_lowercase().contains("hunter2"), "{error}");
+            }
+        }
+    }
 
     #[test]
     fn files_must_be_in_the_allowed_directory() {

@@ -1,7 +1,8 @@
 //! Finds out where a share group continues.
 //!
 //! The start offset that Kafka stores trails the last acknowledgement. The lag does not (KIP-1226), but
-//! it only counts the acknowledged records. The share coordinator knows which ones they are.
+//! it only counts the acknowledged records. The share coordinator knows which ones they are. Raftsman
+//! reports them together with the start offset.
 
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 
 use super::{Source, SourceGroup, SourceOffset};
 use crate::error::SourceError;
+use crate::rules::group_progress::GroupProgress;
 
 const FIND_COORDINATOR_VERSION: i16 = 6;
 const SHARE_KEY_TYPE: i8 = 2;
@@ -30,9 +32,17 @@ impl Source {
     /// Returns the group's start offsets, and fills in its `redelivered` and `may_wait`.
     pub(super) async fn start_offsets(&self, source: &mut SourceGroup) -> Result<Vec<SourceOffset>, SourceError> {
         let group = &source.id;
-        let mut stored = self.client.share_offsets(group).await?;
+        let mut stored = self.client.share_partitions(group, self.copies_queues).await?;
+        stored.retain(|_, it| it.start_offset >= 0);
+        if stored.values().all(|it| it.finished_bounds.is_some()) {
+            let offsets = stored.into_iter().map(|(at, it)| {
+                let progress = Some(GroupProgress { offset: it.start_offset, finished_bounds: it.finished_bounds });
+                SourceOffset { topic: at.topic.into(), partition: at.partition, progress, metadata: None }
+            });
+            return Ok(offsets.collect());
+        }
         let is_copied = |topic: &str| self.selection.has_topic(topic) && !self.selection.excludes_topic(topic);
-        stored.retain(|at, it| it.start.is_some() && it.lag.is_some() && is_copied(&at.topic));
+        stored.retain(|at, it| it.lag >= 0 && is_copied(&at.topic));
         source.may_wait = stored.values().any(|it| it.may_wait);
         // A lag of 0 proves something only about a log end that was read before it.
         let ends = timeout(LIST_OFFSETS_TIMEOUT, self.offsets(stored.into_keys().collect(), OffsetAt::Latest)).await;
@@ -49,7 +59,7 @@ impl Source {
                 redelivered += (end - start - lag).max(0);
             }
             let (topic, partition) = (at.topic.into(), at.partition);
-            offsets.push(SourceOffset { topic, partition, offset: Some(start), metadata: None });
+            offsets.push(SourceOffset { topic, partition, progress: Some(GroupProgress::at(start)), metadata: None });
         }
         source.redelivered = redelivered;
         Ok(offsets)

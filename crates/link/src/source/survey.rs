@@ -15,8 +15,8 @@ use crate::rules::note;
 use crate::rules::positions::may_rewind;
 use crate::rules::topics::copied_settings;
 
-const DESCRIBE_CONFIGS_VERSION: i16 = 4;
-const TOPICS_PER_REQUEST: usize = 500;
+pub(super) const DESCRIBE_CONFIGS_VERSION: i16 = 4;
+pub(super) const RESOURCES_PER_REQUEST: usize = 500;
 
 impl Survey {
     fn skip(&mut self, name: &str, code: i16, notes: &mut Vec<LinkNote>) {
@@ -80,7 +80,7 @@ impl Source {
             configuration_keys: None,
         };
         let resources: Vec<_> = survey.topics.keys().map(resource).collect();
-        for resources in resources.chunks(TOPICS_PER_REQUEST) {
+        for resources in resources.chunks(RESOURCES_PER_REQUEST) {
             let request = DescribeConfigsRequest { resources: resources.to_vec(), ..Default::default() };
             for result in self.client.any_connection().await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?.results
             {

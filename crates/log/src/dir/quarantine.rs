@@ -32,7 +32,7 @@ impl QuarantineKind {
     const ALL: [QuarantineKind; 4] =
         [QuarantineKind::Corrupt, QuarantineKind::Truncated, QuarantineKind::Skipped, QuarantineKind::Replaced];
 
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             QuarantineKind::Corrupt => "corrupt",
             QuarantineKind::Truncated => "truncated",

@@ -15,7 +15,7 @@ use crate::fs::{DirectoryEntry, OpenMode};
 use crate::repair::{
     CopiedRange, KnownTransactions, RepairTarget, RepairedSegment, SegmentRepair, copy_range, temporary_path,
 };
-use crate::segment::Segment;
+use crate::segment::{FindError, Segment};
 
 impl Log {
     /// Returns the base offsets of the segments that were found to be corrupt when the log was opened.
@@ -203,7 +203,20 @@ impl Log {
         Ok((!offsets.is_empty()).then_some(CopiedRange { offsets, batches }))
     }
 
-    /// Durably copies the batches from about `offset` on into a new directory, as a backup before a truncation. Whole
+    /// The file position of a segment's batches from `offset` on, and a base offset for them. In a corrupt segment,
+    /// the position may be too early.
+    fn start_of_tail(&self, segment: &Segment, offset: Offset) -> Result<(u64, Offset), StorageError> {
+        if offset <= segment.base_offset {
+            return Ok((0, segment.base_offset));
+        }
+        match segment.find(&self.storage, &*segment.reader(&self.storage)?, offset) {
+            Ok(Some(found)) => Ok((found.position, found.header.base_offset.clamp(segment.base_offset, offset))),
+            Err(FindError::Storage(error)) if !error.is_unreadable() => Err(error),
+            _ => Ok((segment.floor_position(&self.storage, offset)?, segment.base_offset)),
+        }
+    }
+
+    /// Durably copies the batches from `offset` on into a new directory, as a backup before a truncation. Whole
     /// segments are hard-linked if the file system supports it.
     ///
     /// # Errors
@@ -215,11 +228,11 @@ impl Log {
         let first = self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
         for segment in &self.segments[first..] {
             let from = segment.path(&self.storage);
-            let to = directory.join(from.file_name().unwrap_or_default());
+            let (start, base_offset) = self.start_of_tail(segment, offset)?;
+            let to = directory.join(format!("{base_offset:020}.log"));
             // Copy the segment that contains `offset` instead of hard-linking it. The log is about to be truncated at
             // `offset`, which shortens that file in place, so a hard link would lose the records too.
             if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
-                let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
                 let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
                 copy_range(fs, &from, start..segment.size, &to, &*file, 0)?;
                 file.sync_data().context("write out", &to)?;

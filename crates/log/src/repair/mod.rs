@@ -5,6 +5,7 @@
 //! segments do not change. Only the swap needs the log (`log::repairing`). [`salvage`] reads from files that no log has
 //! open. [`torn`] tells corruption from a torn write.
 
+mod paging;
 mod quarantined;
 mod salvage;
 mod scan;
@@ -13,6 +14,7 @@ mod skipping;
 mod torn;
 mod writing;
 
+pub use paging::{BatchPage, PagePosition};
 pub use quarantined::QuarantinedSegment;
 pub(crate) use salvage::keep_truncated;
 pub use salvage::{last_salvageable_batch, salvage};

@@ -166,6 +166,11 @@ fn may_be_same_topic(first: TopicId, second: TopicId) -> bool {
 }
 
 impl Link {
+    /// Whether links copy this group setting. They copy those of share groups.
+    pub fn follows_group_setting(key: &str) -> bool {
+        !key.starts_with("consumer.") && !key.starts_with("streams.")
+    }
+
     /// Returns the ID of the running promotion that includes `mirror`, if any. All topics of a promotion become
     /// writable atomically.
     pub fn promotion_of(&self, mirror: &Mirror) -> Option<i64> {

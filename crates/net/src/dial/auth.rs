@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use super::tokens::{TokenSource, Tokens};
 use crate::clock::wall_time;
 use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
+use crate::redaction::Redaction;
 use crate::stream::Stream;
 
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
@@ -22,7 +23,10 @@ const RENEWED_AFTER: f64 = 0.85;
 
 /// A client's credentials for one SASL mechanism. Clones share the cached SCRAM salted passwords and OAuth tokens.
 #[derive(Clone)]
-pub struct SaslCredentials(Secret);
+pub struct SaslCredentials {
+    secret: Secret,
+    redaction: Arc<Redaction>,
+}
 
 #[derive(Clone)]
 enum Secret {
@@ -33,29 +37,38 @@ enum Secret {
 }
 
 impl SaslCredentials {
+    fn of(secret: Secret) -> SaslCredentials {
+        SaslCredentials { secret, redaction: Arc::default() }
+    }
+
+    #[must_use]
+    pub fn with_redaction(self, redaction: Redaction) -> SaslCredentials {
+        SaslCredentials { redaction: Arc::new(redaction), ..self }
+    }
+
     pub fn plain(name: &str, password: &str) -> SaslCredentials {
-        SaslCredentials(Secret::Plain { name: name.into(), password: password.into() })
+        SaslCredentials::of(Secret::Plain { name: name.into(), password: password.into() })
     }
 
     pub fn scram(mechanism: ScramMechanism, name: &str, password: &str) -> SaslCredentials {
-        SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, name, password, false))))
+        SaslCredentials::of(Secret::Scram(Arc::new(ScramAccount::new(mechanism, name, password, false))))
     }
 
     /// Creates SCRAM credentials for a delegation token. `hmac` is the token's HMAC in base64.
     pub fn delegation_token(mechanism: ScramMechanism, token_id: &str, hmac: &str) -> SaslCredentials {
-        SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, token_id, hmac, true))))
+        SaslCredentials::of(Secret::Scram(Arc::new(ScramAccount::new(mechanism, token_id, hmac, true))))
     }
 
     pub fn bearer(source: TokenSource, extensions: Extensions) -> SaslCredentials {
-        SaslCredentials(Secret::Bearer(Arc::new(Tokens::new(source)), extensions))
+        SaslCredentials::of(Secret::Bearer(Arc::new(Tokens::new(source)), extensions))
     }
 
     pub fn unsecured_bearer(claims: UnsecuredClaims, extensions: Extensions) -> SaslCredentials {
-        SaslCredentials(Secret::Unsecured(Arc::new(claims), extensions))
+        SaslCredentials::of(Secret::Unsecured(Arc::new(claims), extensions))
     }
 
     pub fn mechanism(&self) -> Mechanism {
-        match &self.0 {
+        match &self.secret {
             Secret::Plain { .. } => Mechanism::Plain,
             Secret::Scram(account) => Mechanism::Scram(account.mechanism),
             Secret::Bearer(..) | Secret::Unsecured(..) => Mechanism::OauthBearer,
@@ -68,13 +81,13 @@ impl SaslCredentials {
     /// # Errors
     /// The provider returned no token.
     pub fn prepare(&self) -> Result<(), String> {
-        if let Secret::Bearer(tokens, _) = &self.0 { tokens.prepare() } else { Ok(()) }
+        if let Secret::Bearer(tokens, _) = &self.secret { tokens.prepare() } else { Ok(()) }
     }
 
     /// The user name that these credentials authenticate as. `None` for a delegation token, and until an OAuth token
     /// has been fetched.
     pub fn user_name(&self) -> Option<Arc<str>> {
-        match &self.0 {
+        match &self.secret {
             Secret::Plain { name, .. } => Some(name.clone()),
             Secret::Scram(_) => self.scram_password().map(|(name, _)| name.into()),
             Secret::Bearer(tokens, _) => tokens.subject(),
@@ -84,7 +97,7 @@ impl SaslCredentials {
 
     /// Returns the user name and password if these are a SCRAM user's credentials, and `None` otherwise.
     pub fn scram_password(&self) -> Option<(&str, &str)> {
-        let Secret::Scram(account) = &self.0 else { return None };
+        let Secret::Scram(account) = &self.secret else { return None };
         (!account.is_token).then_some((&account.name, &account.password))
     }
 
@@ -101,7 +114,7 @@ impl SaslCredentials {
     }
 
     pub(crate) async fn begin(&self) -> io::Result<(ClientAuthenticator, Vec<u8>)> {
-        Ok(match &self.0 {
+        Ok(match &self.secret {
             Secret::Plain { name, password } => ClientAuthenticator::plain(name, password),
             Secret::Scram(account) => ClientAuthenticator::scram(account.clone(), &mut rand::rng()),
             Secret::Bearer(tokens, extensions) => {
@@ -147,14 +160,12 @@ impl SaslCredentials {
     }
 
     fn failure(&self, why: impl fmt::Display) -> io::Error {
-        if let Secret::Bearer(tokens, _) = &self.0 {
+        if let Secret::Bearer(tokens, _) = &self.secret {
             tokens.replace_soon();
         }
         let name = self.user_name();
-        rejected(format!(
-            "the broker rejected the authentication of {}: {why}",
-            name.as_deref().unwrap_or("this token")
-        ))
+        let details = self.redaction.apply(&format!("{}: {why}", name.as_deref().unwrap_or("this token")));
+        rejected(format!("the broker rejected the authentication of {details}"))
     }
 }
 

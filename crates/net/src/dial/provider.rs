@@ -11,6 +11,7 @@ use raftsman_types::Backoff;
 use tokio::time::sleep;
 
 use super::http::{HttpClient, HttpLimits};
+use crate::redaction::Redaction;
 use crate::runtime::{block_on, current_thread};
 
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
@@ -20,6 +21,7 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 pub struct Provider {
     location: Location,
     timeouts: ProviderTimeouts,
+    redaction: Redaction,
 }
 
 #[derive(Clone)]
@@ -66,7 +68,11 @@ impl Provider {
         timeouts: ProviderTimeouts,
     ) -> Result<Provider, String> {
         if let Some(path) = url.strip_prefix("file://").or_else(|| url.strip_prefix("file:")) {
-            return Ok(Provider { location: Location::File(path.replace("%20", " ").into()), timeouts });
+            return Ok(Provider {
+                location: Location::File(path.replace("%20", " ").into()),
+                timeouts,
+                redaction: Redaction::default(),
+            });
         }
         let ProviderTimeouts { connect_timeout, read_timeout, .. } = timeouts;
         let limits = HttpLimits { connect_timeout, read_timeout, response_bytes: MAX_RESPONSE_BYTES };
@@ -75,7 +81,12 @@ impl Provider {
             return Err("expected a URL that begins with https://, http:// or file:".to_owned());
         }
         let client = HttpClient::new(url, "OAuth provider", ssl, limits)?;
-        Ok(Provider { location: Location::Web(client), timeouts })
+        Ok(Provider { location: Location::Web(client), timeouts, redaction: Redaction::default() })
+    }
+
+    #[must_use]
+    pub fn with_redaction(self, redaction: Redaction) -> Provider {
+        Provider { redaction, ..self }
     }
 
     pub fn is_file(&self) -> bool {
@@ -83,7 +94,7 @@ impl Provider {
     }
 
     pub(crate) fn unusable(&self, why: impl fmt::Display) -> ProviderError {
-        ProviderError { text: format!("{self}: {why}"), is_final: true }
+        ProviderError { text: self.redaction.apply(&format!("{self}: {why}")), is_final: true }
     }
 
     fn unavailable(&self, why: impl fmt::Display) -> ProviderError {

@@ -185,6 +185,8 @@ pub struct LinkSync {
     pub grown_topics: Vec<GrownTopic>,
     /// Version 0, tag 1, nullable, default null.
     pub moved_offsets: Option<Vec<MovedGroupOffset>>,
+    /// Version 0, tag 2.
+    pub group_configs: Vec<SourceGroupConfigs>,
 }
 
 impl LinkSync {
@@ -199,12 +201,14 @@ impl LinkSync {
             quotas: r.array(true, 11, |r| SourceQuota::decode(r, version))?,
             grown_topics: Vec::new(),
             moved_offsets: None,
+            group_configs: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.grown_topics = r.array(true, 10, |r| GrownTopic::decode(r, version))?,
                 1 => value.moved_offsets = r.nullable_array(true, 31, |r| MovedGroupOffset::decode(r, version))?,
+                2 => value.group_configs = r.array(true, 3, |r| SourceGroupConfigs::decode(r, version))?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -222,7 +226,8 @@ impl LinkSync {
         w.array(&self.quotas, true, |w, value| value.encode(w, version))?;
         let has_grown_topics = !self.grown_topics.is_empty();
         let has_moved_offsets = self.moved_offsets.is_some();
-        w.uvarint(u32::from(has_grown_topics) + u32::from(has_moved_offsets));
+        let has_group_configs = !self.group_configs.is_empty();
+        w.uvarint(u32::from(has_grown_topics) + u32::from(has_moved_offsets) + u32::from(has_group_configs));
         if has_grown_topics {
             w.tagged_field(0, |w| w.array(&self.grown_topics, true, |w, value| value.encode(w, version)))?;
         }
@@ -230,6 +235,9 @@ impl LinkSync {
             w.tagged_field(1, |w| {
                 w.nullable_array(self.moved_offsets.as_deref(), true, |w, value| value.encode(w, version))
             })?;
+        }
+        if has_group_configs {
+            w.tagged_field(2, |w| w.array(&self.group_configs, true, |w, value| value.encode(w, version)))?;
         }
         Ok(())
     }
@@ -659,6 +667,55 @@ impl MovedGroupOffset {
         w.i32(self.partition);
         w.i64(self.source_offset);
         w.bool(self.is_late);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `AlterLinkRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct SourceGroupConfigs {
+    /// Version 0.
+    pub group_id: Str,
+    /// Version 0.
+    pub configs: Vec<SourceGroupConfig>,
+}
+
+impl SourceGroupConfigs {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let value =
+            Self { group_id: r.string(true)?, configs: r.array(true, 3, |r| SourceGroupConfig::decode(r, version))? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.string(&self.group_id, true)?;
+        w.array(&self.configs, true, |w, value| value.encode(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `AlterLinkRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct SourceGroupConfig {
+    /// Version 0.
+    pub key: Str,
+    /// Version 0.
+    pub value: Str,
+}
+
+impl SourceGroupConfig {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { key: r.string(true)?, value: r.string(true)? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.key, true)?;
+        w.string(&self.value, true)?;
         w.uvarint(0);
         Ok(())
     }

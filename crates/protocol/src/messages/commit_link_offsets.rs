@@ -123,6 +123,8 @@ pub struct LinkedOffset {
     pub metadata: Option<Str>,
     /// Version 0, tag 0, default 9223372036854775807.
     pub replaces_up_to: i64,
+    /// Version 0, tag 1, nullable, default null.
+    pub finished_bounds: Option<Vec<i64>>,
 }
 
 impl Default for LinkedOffset {
@@ -134,6 +136,7 @@ impl Default for LinkedOffset {
             offset: 0,
             metadata: Some(Str::default()),
             replaces_up_to: i64::MAX,
+            finished_bounds: None,
         }
     }
 }
@@ -147,11 +150,13 @@ impl LinkedOffset {
             offset: r.i64()?,
             metadata: r.nullable_string(true)?,
             replaces_up_to: i64::MAX,
+            finished_bounds: None,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.replaces_up_to = r.i64()?,
+                1 => value.finished_bounds = r.nullable_array(true, 8, Reader::i64)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -166,10 +171,20 @@ impl LinkedOffset {
         w.i64(self.offset);
         w.nullable_string(self.metadata.as_ref(), true)?;
         let has_replaces_up_to = self.replaces_up_to != i64::MAX;
-        w.uvarint(u32::from(has_replaces_up_to));
+        let has_finished_bounds = self.finished_bounds.is_some();
+        w.uvarint(u32::from(has_replaces_up_to) + u32::from(has_finished_bounds));
         if has_replaces_up_to {
             w.tagged_field(0, |w| {
                 w.i64(self.replaces_up_to);
+                Ok(())
+            })?;
+        }
+        if has_finished_bounds {
+            w.tagged_field(1, |w| {
+                w.nullable_array(self.finished_bounds.as_deref(), true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
                 Ok(())
             })?;
         }

@@ -14,6 +14,8 @@ pub struct DescribeShareGroupOffsetsRequest {
     pub groups: Vec<DescribeShareGroupOffsetsRequestGroup>,
     /// Version 1, tag 10000.
     pub only_waiting: bool,
+    /// Versions 0-1, tag 10010.
+    pub includes_finished: bool,
 }
 
 impl Message for DescribeShareGroupOffsetsRequest {
@@ -25,11 +27,13 @@ impl Message for DescribeShareGroupOffsetsRequest {
         let mut value = Self {
             groups: r.array(true, 3, |r| DescribeShareGroupOffsetsRequestGroup::decode(r, version))?,
             only_waiting: false,
+            includes_finished: false,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 if version >= 1 => value.only_waiting = r.bool()?,
+                10010 => value.includes_finished = r.bool()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -47,10 +51,17 @@ impl Message for DescribeShareGroupOffsetsRequest {
             });
         }
         let has_only_waiting = version >= 1 && self.only_waiting;
-        w.uvarint(u32::from(has_only_waiting));
+        let has_includes_finished = self.includes_finished;
+        w.uvarint(u32::from(has_only_waiting) + u32::from(has_includes_finished));
         if has_only_waiting {
             w.tagged_field(10000, |w| {
                 w.bool(self.only_waiting);
+                Ok(())
+            })?;
+        }
+        if has_includes_finished {
+            w.tagged_field(10010, |w| {
+                w.bool(self.includes_finished);
                 Ok(())
             })?;
         }
@@ -269,6 +280,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub may_wait: bool,
     /// Version 1, tag 10001, dropped in others.
     pub waiting: DescribedWaiting,
+    /// Versions 0-1, tag 10010, nullable, default null.
+    pub finished_bounds: Option<Vec<i64>>,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -282,6 +295,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             error_message: None,
             may_wait: false,
             waiting: DescribedWaiting::default(),
+            finished_bounds: None,
         }
     }
 }
@@ -297,12 +311,14 @@ impl DescribeShareGroupOffsetsResponsePartition {
             error_message: r.nullable_string(true)?,
             may_wait: false,
             waiting: DescribedWaiting::default(),
+            finished_bounds: None,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 if version >= 1 => value.may_wait = r.bool()?,
                 10001 if version >= 1 => value.waiting = DescribedWaiting::decode(r, version)?,
+                10010 => value.finished_bounds = r.nullable_array(true, 8, Reader::i64)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -321,7 +337,8 @@ impl DescribeShareGroupOffsetsResponsePartition {
         w.nullable_string(self.error_message.as_ref(), true)?;
         let has_may_wait = version >= 1 && self.may_wait;
         let has_waiting = version >= 1 && self.waiting != DescribedWaiting::default();
-        w.uvarint(u32::from(has_may_wait) + u32::from(has_waiting));
+        let has_finished_bounds = self.finished_bounds.is_some();
+        w.uvarint(u32::from(has_may_wait) + u32::from(has_waiting) + u32::from(has_finished_bounds));
         if has_may_wait {
             w.tagged_field(10000, |w| {
                 w.bool(self.may_wait);
@@ -330,6 +347,15 @@ impl DescribeShareGroupOffsetsResponsePartition {
         }
         if has_waiting {
             w.tagged_field(10001, |w| self.waiting.encode(w, version))?;
+        }
+        if has_finished_bounds {
+            w.tagged_field(10010, |w| {
+                w.nullable_array(self.finished_bounds.as_deref(), true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
         }
         Ok(())
     }

@@ -164,7 +164,10 @@ impl Partition {
     /// quarantine directory.
     pub(super) fn truncate_to_leader(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         if to < state.high_watermark {
-            self.quarantine_tail(state, to)?;
+            // If a rewind has emptied the log, the link's source has the records up to the common end.
+            let mirror = self.settings.read().mirror.as_ref().map(|mirror| mirror.offsets_of(self.at.partition));
+            let emptied = mirror.filter(|it| it.old_end > 0 && it.new_end < it.common_end && it.source_start == 0);
+            self.quarantine_tail(state, emptied.map_or(to, |it| it.common_end.max(to)))?;
         }
         self.truncate_follower(state, to)
     }

@@ -1,10 +1,11 @@
 //! Decides when quarantined files (corrupt replicas, and truncated or skipped records) are deleted.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_log::dir::QuarantineKind;
-use raftsman_log::last_salvageable_batch;
+use raftsman_log::{BatchPage, PagePosition, StorageError, last_salvageable_batch};
 use raftsman_settings::node;
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
@@ -17,6 +18,7 @@ use crate::partition::core::Directory;
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(2);
 /// How often a new copy is checked for completion, while the segments that it replaces take disk space.
 const COPY_INTERVAL: Duration = Duration::from_millis(250);
+const MAX_PAGE_BYTES: usize = 1 << 20;
 
 impl ReplicaManager {
     fn quarantined(&self) -> impl Iterator<Item = (&Arc<Directory>, Entry)> {
@@ -36,14 +38,40 @@ impl ReplicaManager {
         WallTime(entry.files.since.0.saturating_add(retention_ms.unwrap_or(i64::MAX)))
     }
 
-    pub(super) fn describe_quarantine(&self) -> Vec<QuarantineEntry> {
+    /// How many log directories are offline, so that their quarantine is unknown.
+    pub fn unknown_quarantines(&self) -> usize {
+        self.inner.directories.iter().filter(|directory| directory.is_offline()).count()
+    }
+
+    /// Reads from the quarantine directory at `path`. `None` if `topic` has no such directory. Blocks on disk I/O.
+    pub fn read_quarantine(
+        &self,
+        topic: &str,
+        path: &Path,
+        from: PagePosition,
+    ) -> Option<Result<BatchPage, StorageError>> {
+        let (directory, _) = self.quarantined().find(|(directory, entry)| {
+            *self.topic_of_entry(entry) == *topic && directory.files.quarantine_path(&entry.files) == path
+        })?;
+        Some(BatchPage::read(&**directory.files.file_system(), path, from, MAX_PAGE_BYTES))
+    }
+
+    /// A directory's name has only the beginning of a long topic name.
+    fn topic_of_entry(&self, entry: &Entry) -> Arc<str> {
+        let image = self.inner.core.image();
+        Arc::clone(image.topic(entry.files.at.topic_id).map_or(&entry.files.topic, |topic| &topic.name))
+    }
+
+    pub fn describe_quarantine(&self) -> Vec<QuarantineEntry> {
         let describe = |(directory, entry): (&Arc<Directory>, Entry)| QuarantineEntry {
             at: entry.files.at,
             path: directory.files.quarantine_path(&entry.files),
             bytes: entry.bytes,
             reason: reason(entry.files.kind),
             expires: self.expiry_of(&entry),
-            topic: entry.files.topic,
+            kind: entry.files.kind.name(),
+            since: entry.files.since,
+            topic: self.topic_of_entry(&entry),
         };
         self.quarantined().map(describe).collect()
     }

@@ -54,9 +54,10 @@ impl ClientProperties {
             UNREAD_SECRETS.iter().any(|start| key.starts_with(start)) || (is_plaintext && key.starts_with("ssl."))
         };
         let (unread, mut values): (BTreeMap<_, _>, _) = values.into_iter().partition(is_unread);
-        resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+        let redaction = resolve_placeholders(&mut values).map_err(Failure::Usage)?;
         values.extend(unread);
         let mut properties = ClientProperties { values: Properties::new(values) };
+        properties.values.redaction = redaction;
         properties.hide_stray_lines(flags);
         properties.security()?;
         Ok(properties)
@@ -64,7 +65,7 @@ impl ClientProperties {
 
     /// How the client encrypts and authenticates, if it has to.
     fn security(&self) -> Result<Security, Failure> {
-        client_security("the client", &|key| self.get(key).map(str::to_owned)).map_err(Failure::Usage)
+        client_security("the client", &|key| self.get(key).map(str::to_owned), &self.redaction).map_err(Failure::Usage)
     }
 
     /// The options every client has.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use raftsman_client::Redaction;
 use raftsman_config::{read_text, resolve_placeholders};
 use raftsman_settings::syntax::{properties, similar};
 use raftsman_types::CollectMap;
@@ -22,6 +23,7 @@ pub struct Properties {
     asked: RefCell<BTreeSet<String>>,
     /// Keys that warnings do not show.
     stray: BTreeSet<String>,
+    pub(super) redaction: Redaction,
 }
 
 /// Reads a file, if one is named, and the flags over it.
@@ -65,7 +67,7 @@ pub fn class_name(class: &str) -> &str {
 
 impl Properties {
     pub fn new(values: BTreeMap<String, String>) -> Properties {
-        Properties { values, asked: RefCell::default(), stray: BTreeSet::new() }
+        Properties { values, ..Properties::default() }
     }
 
     /// For a file with credentials. A password on a line of its own is parsed as a key, so warnings show only keys
@@ -130,7 +132,9 @@ impl Properties {
         expected: &str,
         parse: impl Fn(&str) -> Option<T>,
     ) -> Result<Option<T>, Failure> {
-        let rejected = |value: &str| Failure::Usage(format!("{key}={value} is not allowed: expected {expected}"));
+        let rejected = |value: &str| {
+            Failure::Usage(format!("{key}={} is not allowed: expected {expected}", self.redaction.apply(value)))
+        };
         self.get(key).map(|value| parse(value.trim_matches('"')).ok_or_else(|| rejected(value))).transpose()
     }
 

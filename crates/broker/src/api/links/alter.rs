@@ -1,16 +1,18 @@
-//! AlterLink: changes a cluster link by forwarding the request to the active controller. For `create` and `rewind`,
-//! this broker first reads the source cluster. For `delete`, it first checks that the link reports no problems.
+//! AlterLink: changes a cluster link by forwarding the request to the active controller. For `create`, `update` and
+//! `rewind`, this broker first reads the source cluster. For `delete`, it first checks that the link has no problems.
 
 use std::collections::BTreeMap;
 
+use raftsman_link::{LinkError, SourceError};
 use raftsman_metadata::{LinkAction, NoteKind, features};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse, AlterNote};
 use raftsman_rpc::controller::OperationResult;
 use raftsman_types::ErrorCode;
 
+use super::describe::{HIDDEN, is_hidden};
 use crate::api::admin::forward::{Forwarded, forward};
 use crate::api::admin::forwarded::{TIMEOUT_MS, next};
-use crate::api::authorize::rejectable;
+use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context};
 
 const DENIED: &str = "Managing cluster links requires the Alter permission on the cluster.";
@@ -33,6 +35,10 @@ pub async fn handle(
     mut request: AlterLinkRequest,
     version: i16,
 ) -> Result<AlterLinkResponse, CloseReason> {
+    if !request.topics.iter().all(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(topic))) {
+        let message = "This change requires the Alter permission on every topic that it affects.";
+        return Ok(rejected(ErrorCode::TopicAuthorizationFailed, message.to_owned()));
+    }
     let mut supported = features::check_links(&ctx.state.metadata.load());
     // Excluding topics or groups from a link requires a feature check, because an older controller would silently
     // ignore the exclusions.
@@ -44,7 +50,7 @@ pub async fn handle(
     let prepared = match (supported, LinkAction::from_name(&request.action)) {
         (Err(message), _) => Err(message.to_owned()),
         (_, Some(LinkAction::Sync)) => Err("Only the link coordinator may use the action sync.".to_owned()),
-        (_, Some(LinkAction::Create)) => {
+        (_, Some(LinkAction::Create | LinkAction::Update)) => {
             let broker = ctx.state.config.node_id;
             ctx.state
                 .links
@@ -52,9 +58,12 @@ pub async fn handle(
                 .await
                 .map_err(|why| format!("Broker {broker} cannot set up the link: {why}"))
         }
-        (_, Some(LinkAction::Rewind)) => {
-            ctx.state.links.prepare(&mut request).await.map_err(|why| format!("Nothing was rewound: {why}"))
-        }
+        (_, Some(LinkAction::Rewind)) => ctx.state.links.prepare(&mut request).await.map_err(|why| match why {
+            LinkError::Source(SourceError::UnreadableTopic { topic, .. }) if !may_describe(ctx, &topic) => {
+                format!("Nothing was rewound. {HIDDEN}")
+            }
+            why => format!("Nothing was rewound: {why}"),
+        }),
         (_, Some(LinkAction::Delete)) if !request.force => check_account(ctx, &request.name).await,
         _ => Ok(Vec::new()),
     };
@@ -62,13 +71,29 @@ pub async fn handle(
         Ok(notes) => {
             let mut response = forward_in_pages(ctx, request, version).await?;
             response.notes.extend(notes);
+            hide_unauthorized(ctx, &mut response);
             Ok(response)
         }
-        Err(message) => Ok(AlterLinkResponse {
-            error_code: ErrorCode::InvalidRequest.code(),
-            error_message: Some(message.into()),
-            ..Default::default()
-        }),
+        Err(message) => Ok(rejected(ErrorCode::InvalidRequest, message)),
+    }
+}
+
+fn rejected(code: ErrorCode, message: String) -> AlterLinkResponse {
+    AlterLinkResponse { error_code: code.code(), error_message: Some(message.into()), ..Default::default() }
+}
+
+fn may_describe(ctx: &Context, topic: &str) -> bool {
+    ctx.permits(Operation::Describe, Resource::Topic(topic))
+}
+
+/// Removes the topics that the caller may not describe. One note without names remains if any of them is left out.
+fn hide_unauthorized(ctx: &Context, response: &mut AlterLinkResponse) {
+    response.topics.retain(|topic| may_describe(ctx, &topic.name));
+    let hidden = Vec::from_iter(response.notes.extract_if(.., |note| is_hidden(ctx, &note.kind, &note.subject)));
+    let kinds = [NoteKind::NameTaken, NoteKind::Permission, NoteKind::Topic].map(NoteKind::name);
+    if let Some(kind) = kinds.into_iter().find(|kind| hidden.iter().any(|note| note.kind == *kind)) {
+        let message = "Topics that you may not describe are left out.".into();
+        response.notes.push(AlterNote { kind: kind.into(), message, ..Default::default() });
     }
 }
 

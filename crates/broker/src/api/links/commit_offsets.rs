@@ -7,16 +7,19 @@
 //!   has moved to this cluster is not rewound.
 //! - Local offsets of writable topics are never changed. They are reported if they are below `offset` or above
 //!   `replaces_up_to`.
+//! - If the source reports a share group's finished records, these rules apply to [`GroupProgress::position`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use futures::future::join_all;
-use raftsman_link::link_coordinator;
+use raftsman_link::{GroupProgress, link_coordinator};
 use raftsman_metadata::{LinkState, Operation, ResourceType};
 use raftsman_protocol::AnyMessage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+    FinishedRange,
 };
 use raftsman_protocol::messages::commit_link_offsets::{
     CommitLinkOffsetsRequest, CommitLinkOffsetsResponse, KeptOffset, LinkedGroup, LinkedOffset, RewoundTopic,
@@ -34,7 +37,7 @@ use raftsman_protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
-use raftsman_types::{BrokerId, Caller, CollectMap, ErrorCode, Offset, TopicId, Uuid};
+use raftsman_types::{BrokerId, Caller, CollectMap, ErrorCode, TopicId, Uuid};
 
 use crate::api::authorize::rejectable;
 use crate::api::groups::{offset_commit, offset_delete, offset_fetch};
@@ -48,7 +51,7 @@ const OFFSET_COMMIT_VERSION: i16 = 10;
 const LIST_GROUPS_VERSION: i16 = 5;
 
 /// A group's offsets with their metadata, by topic ID and partition.
-type StoredOffsets = BTreeMap<(Uuid, i32), (Offset, Str)>;
+type StoredOffsets = BTreeMap<(Uuid, i32), (GroupProgress, Str)>;
 
 rejectable!(CommitLinkOffsetsRequest, Cluster, CommitLinkOffsetsResponse {});
 
@@ -107,12 +110,13 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
         let (stored, mut error) = stored_offsets(ctx, &group).await?;
         let image = ctx.state.metadata.load();
         let mut lowered = Vec::new();
-        for ((topic_id, partition), (stored_offset, _)) in stored {
+        for ((topic_id, partition), (progress, _)) in stored {
             let Some(mirror) = image.mirrors.get(&TopicId(topic_id)) else { continue };
             let is_rewound = mirror.state == LinkState::Truncating && epochs.get(&topic_id) == Some(&mirror.epoch);
-            let offset = mirror.offsets_of(partition).common_end;
-            if is_rewound && stored_offset > offset {
-                lowered.push(LinkedOffset { topic_id, partition, offset, ..Default::default() });
+            let common = progress.within(0..mirror.offsets_of(partition).common_end);
+            if is_rewound && progress.position() > common.position() {
+                let GroupProgress { offset, finished_bounds } = common;
+                lowered.push(LinkedOffset { topic_id, partition, offset, finished_bounds, ..Default::default() });
             }
         }
         if error == 0 && !lowered.is_empty() {
@@ -158,15 +162,21 @@ async fn copy(
     let mut is_behind_promotion = false;
     for sent in &group.offsets {
         let LinkedOffset { topic_id, partition, .. } = *sent;
-        let (offset, metadata) = stored.get(&(topic_id, partition)).cloned().unwrap_or((-1, Str::default()));
-        let is_unchanged = offset == sent.offset && *metadata == *sent.metadata.as_deref().unwrap_or_default();
-        let is_behind = offset.max(0) < sent.offset;
+        let (mut ours, metadata) =
+            stored.remove(&(topic_id, partition)).unwrap_or((GroupProgress::at(-1), Str::default()));
+        let theirs = GroupProgress::of(sent);
+        if theirs.finished_bounds.is_none() {
+            ours.finished_bounds = None;
+        }
+        let offset = ours.position();
+        let is_unchanged = ours == theirs && *metadata == *sent.metadata.as_deref().unwrap_or_default();
+        let is_behind = offset.max(0) < theirs.position();
         let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
         if state_of(sent).is_some_and(LinkState::is_writable) {
             if is_behind || offset > sent.replaces_up_to {
                 kept.push(local());
             }
-        } else if offset > sent.offset.max(sent.replaces_up_to) {
+        } else if offset > theirs.position().max(sent.replaces_up_to) {
             kept.push(local());
         } else if !(is_unchanged && group.skips_unchanged) {
             changed.push(sent.clone());
@@ -195,7 +205,7 @@ async fn delete_others(
     stored: &mut StoredOffsets,
 ) -> Result<i16, CloseReason> {
     let mut others = BTreeSet::from_iter(
-        stored.iter().filter(|((id, _), (offset, _))| rewound.contains_key(id) && *offset >= 0).map(|(key, _)| *key),
+        stored.iter().filter(|((id, _), (it, _))| rewound.contains_key(id) && it.offset >= 0).map(|(key, _)| *key),
     );
     for sent in &group.offsets {
         others.remove(&(sent.topic_id, sent.partition));
@@ -233,10 +243,12 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
     let group_id = group.group_id.clone();
     let by_topic = offsets.chunk_by(|a, b| a.topic_id == b.topic_id);
     if group.is_share {
+        let range =
+            |range: Range<i64>| FinishedRange { first_offset: range.start, last_offset: range.end.saturating_sub(1) };
         let partition = |it: &LinkedOffset| AlterShareGroupOffsetsRequestPartition {
             partition_index: it.partition,
             start_offset: it.offset,
-            ..Default::default()
+            finished_ranges: GroupProgress::of(it).finished().map(range).collect(),
         };
         let topics = by_topic.filter_map(|all| {
             let topic_name = Str::copy_from(&image.topic(TopicId(all[0].topic_id))?.name);
@@ -268,15 +280,12 @@ async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOff
     let mut stored = StoredOffsets::new();
     if group.is_share {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics: None }];
-        let described = describe_share_group_offsets::handle(
-            ctx,
-            DescribeShareGroupOffsetsRequest { groups, only_waiting: false },
-            0,
-        )
-        .await?;
+        let request = DescribeShareGroupOffsetsRequest { groups, includes_finished: true, ..Default::default() };
+        let described = describe_share_group_offsets::handle(ctx, request, 0).await?;
         for topic in described.groups.iter().flat_map(|group| &group.topics) {
             for it in &topic.partitions {
-                stored.insert((topic.topic_id, it.partition_index), (it.start_offset, Str::default()));
+                let progress = GroupProgress { offset: it.start_offset, finished_bounds: it.finished_bounds.clone() };
+                stored.insert((topic.topic_id, it.partition_index), (progress, Str::default()));
             }
         }
         return Ok((stored, error_of(&described)));
@@ -287,7 +296,7 @@ async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOff
     for topic in fetched.groups.iter().flat_map(|group| &group.topics) {
         for it in &topic.partitions {
             let metadata = it.metadata.clone().unwrap_or_default();
-            stored.insert((topic.topic_id, it.partition_index), (it.committed_offset, metadata));
+            stored.insert((topic.topic_id, it.partition_index), (GroupProgress::at(it.committed_offset), metadata));
         }
     }
     Ok((stored, error_of(&fetched)))

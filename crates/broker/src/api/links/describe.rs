@@ -13,7 +13,7 @@ use crate::api::{CloseReason, Context};
 
 const DENIED: &str = "Viewing cluster links requires the Describe permission on the cluster.";
 
-const HIDDEN: &str = "The link has a problem with a topic that you may not describe.";
+pub(super) const HIDDEN: &str = "The link has a problem with a topic that you may not describe.";
 
 pub async fn handle(
     ctx: &Context,
@@ -34,18 +34,25 @@ pub async fn handle(
     Ok(DescribeLinksResponse { links, ..Default::default() })
 }
 
+/// Whether a note is about a topic that the caller may not describe.
+pub(super) fn is_hidden(ctx: &Context, kind: &str, subject: &str) -> bool {
+    let is_about_topic = NoteKind::from_name(kind).is_none_or(NoteKind::is_about_topic);
+    is_about_topic && !subject.is_empty() && !ctx.permits(Operation::Describe, Resource::Topic(subject))
+}
+
 /// Removes the topics that the caller may not describe from the link's description. If a removed topic has a problem, a
 /// note without details still reports it. Consumer groups are not removed: as in ListGroups, the caller's Describe
 /// permission on the cluster suffices to see them.
 fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
     let may_describe = |topic: &str| ctx.permits(Operation::Describe, Resource::Topic(topic));
-    let is_visible = |note: &LinkNote| {
-        let is_about_topic = NoteKind::from_name(&note.kind).is_none_or(NoteKind::is_about_topic);
-        !is_about_topic || note.subject.is_empty() || may_describe(&note.subject)
-    };
     let hidden_topics: Vec<_> = link.topics.extract_if(.., |topic| !may_describe(&topic.name)).collect();
-    let hidden_problems = link.notes.extract_if(.., |note| !is_visible(note)).filter(|note| note.is_problem).count();
-    for note in &mut link.notes {
+    let hidden_problems = link
+        .notes
+        .extract_if(.., |note| is_hidden(ctx, &note.kind, &note.subject))
+        .filter(|note| note.is_problem)
+        .count();
+    for note in link.notes.iter_mut().filter(|note| !note.topics.iter().all(|topic| may_describe(topic))) {
+        note.message = HIDDEN.into();
         note.topics.retain(|topic| may_describe(topic));
     }
     let hidden = Summary::of_topics(&hidden_topics);

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
     AlterShareGroupOffsetsResponse, AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, rejectable};
@@ -69,8 +69,8 @@ pub async fn handle(
     Ok(AlterShareGroupOffsetsResponse { responses, ..Default::default() })
 }
 
-/// Stores a partition's start offset. A restore from a backup also sends the offset ranges that the group has already
-/// finished, and these ranges are stored as acknowledged.
+/// Stores a partition's start offset. A restore or a cluster link also sends the offset ranges that the group has
+/// already finished, and these ranges are stored as acknowledged.
 async fn reset(
     ctx: &Context,
     group: &Str,
@@ -84,11 +84,14 @@ async fn reset(
         return send(Action::Initialize { state_epoch, start }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
-    // This is a restore from a backup. Initialize the state without a start offset (`NOT_BEGUN`), then store the start
-    // offset and the finished ranges in one write. An interrupted restore thus never leaves the offset without its
-    // ranges, and can safely be repeated.
-    send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
-    let leader_epoch = send(Action::Summarize).await?.map_or(0, |stored| stored.leader_epoch);
+    // One write replaces both the start offset and the ranges, so that an interruption leaves the previous state.
+    let leader_epoch = if let Some(stored) = send(Action::Summarize).await? {
+        stored.leader_epoch
+    } else {
+        send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
+        let at = TopicIdPartition { topic_id: TopicId(topic), partition: asked.partition_index };
+        ctx.state.metadata.load().partition(at).map_or(0, |partition| partition.leader_epoch.0)
+    };
     send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)
 }
 
@@ -117,7 +120,7 @@ fn finished_batches(asked: &AlterShareGroupOffsetsRequestPartition) -> Option<Ve
 
 fn has_partition(ctx: &Context, topic: Uuid, partition: i32) -> bool {
     let image = ctx.state.metadata.load();
-    image.topic(raftsman_types::TopicId(topic)).is_some_and(|topic| topic.partition(partition).is_some())
+    image.topic(TopicId(topic)).is_some_and(|topic| topic.partition(partition).is_some())
 }
 
 /// Resolves a topic name to its id, and checks that the client is authorized to read the topic.

@@ -18,7 +18,7 @@ use raftsman_replica::Isolation;
 use raftsman_types::{ErrorCode, Offset, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
-use super::waiting;
+use super::{finished, waiting};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
@@ -39,7 +39,10 @@ pub async fn handle(
     // description lists every partition.
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|asked| asked.topics.is_some() || seen.insert(asked.group_id.clone()));
-    let groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;
+    let mut groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;
+    if request.includes_finished {
+        finished::add(ctx, &mut groups).await;
+    }
     Ok(DescribeShareGroupOffsetsResponse { groups, ..Default::default() })
 }
 

@@ -1,6 +1,6 @@
 //! The credentials with which a node or a tool authenticates.
 
-use raftsman_net::SaslCredentials;
+use raftsman_net::{Redaction, SaslCredentials};
 use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
 
@@ -14,13 +14,17 @@ const KERBEROS: &str = "GSSAPI";
 ///
 /// # Errors
 /// What is missing or not supported. No secret is quoted.
-pub fn client_credentials(property: impl Fn(&str) -> Option<String>) -> Result<SaslCredentials, String> {
+pub fn client_credentials(
+    property: impl Fn(&str) -> Option<String>,
+    redaction: &Redaction,
+) -> Result<SaslCredentials, String> {
     let name = property("sasl.mechanism").filter(|name| !name.is_empty());
     let mechanism = name.as_deref().and_then(Mechanism::from_name).ok_or_else(|| {
         format!("{}: set sasl.mechanism to one of {}", not_served(name.as_deref().unwrap_or(KERBEROS)), served())
     })?;
-    let values = OfClient(&property);
-    auth(&values, mechanism, ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?)
+    let values = OfClient(&property, redaction);
+    let module = ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?;
+    Ok(auth(&values, mechanism, module)?.with_redaction(redaction.clone()))
 }
 
 pub(super) fn auth(

@@ -126,7 +126,8 @@ fn provider(
     };
     let java = values.java_options();
     let ssl = |key: &str| options.get(key).cloned().or_else(|| java.get(key).map(str::to_owned));
-    Provider::new(&text, ssl, timeouts).map(Some).map_err(|why| format!("{url}: {why}"))
+    let provider = Provider::new(&text, ssl, timeouts).map_err(|why| format!("{url}: {why}"))?;
+    Ok(Some(provider.with_redaction(values.redaction())))
 }
 
 pub(super) fn auth(values: &impl CredentialValues, options: &Options) -> Result<SaslCredentials, String> {

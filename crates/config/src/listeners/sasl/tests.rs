@@ -24,7 +24,7 @@ fn listener(lines: &[&str]) -> Result<SaslSettings, String> {
 
 fn client(lines: &[&str]) -> Result<SaslCredentials, String> {
     let properties: BTreeMap<String, String> = pairs(lines).into_iter().collect();
-    client_credentials(|key| properties.get(key).cloned())
+    client_credentials(|key| properties.get(key).cloned(), &raftsman_net::Redaction::default())
 }
 
 #[track_caller]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use raftsman_net::Redaction;
 use raftsman_sasl::Mechanism;
 use raftsman_settings::listener::Prefixed;
 use raftsman_settings::{Setting, Value};
@@ -13,6 +14,10 @@ pub(super) trait CredentialValues {
     fn text<T>(&self, setting: Setting<T>) -> Option<String>;
 
     fn java_options(&self) -> JavaOptions;
+
+    fn redaction(&self) -> Redaction {
+        Redaction::default()
+    }
 
     fn get<T: Value>(&self, setting: Setting<T>) -> Result<Option<T>, String> {
         let rejected =
@@ -56,9 +61,13 @@ impl CredentialValues for OfListener<'_> {
 }
 
 /// A client's properties, which have the names and defaults of a node's settings.
-pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>);
+pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>, pub &'a Redaction);
 
 impl CredentialValues for OfClient<'_> {
+    fn redaction(&self) -> Redaction {
+        self.1.clone()
+    }
+
     fn java_options(&self) -> JavaOptions {
         JavaOptions::of_process()
     }

@@ -107,6 +107,14 @@ pub(super) async fn links() {
     table! { &sole.broker;
         alter_link::AlterLinkRequest 0 { name: "old", action: "pause" }
             [Alter C] => |r| r.error_code == 31;
+        alter_link::AlterLinkRequest 0 { name: "old", action: "rewind", topics: TOPIC }
+            [Describe T] => |r| r.error_code == 29;
+        describe_quarantine::DescribeQuarantineRequest 0 { topic: TOPIC }
+            [Describe C] => |r| r.error_code == 31;
+            [Describe T] => |r| r.error_code == 29;
+        read_quarantine::ReadQuarantineRequest 0 { topic: TOPIC }
+            [Alter C] => |r| r.error_code == 31;
+            [Read T] => |r| r.error_code == 29;
         commit_link_offsets::CommitLinkOffsetsRequest 0 {}
             [ClusterAction C] => |r| r.error_code == 31;
         resume_deletion::ResumeDeletionRequest 0 { validate_only: true }

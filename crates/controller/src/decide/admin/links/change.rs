@@ -63,9 +63,12 @@ impl<'a> LinkChange<'a> {
         if self.link.state == LinkState::Promoting { LinkState::Promoting } else { LinkState::Following }
     }
 
+    pub fn owner(&self) -> Caller {
+        Caller { address: self.link.owner_address, ..Caller::of(self.link.owner.clone()) }
+    }
+
     pub fn owner_may(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let owner = Caller { address: self.link.owner_address, ..Caller::of(self.link.owner.clone()) };
-        Call { caller: &owner, ..*self.call }.permits(operation, resource)
+        Call { caller: &self.owner(), ..*self.call }.permits(operation, resource)
     }
 
     /// Completes the promotion or failover of a whole link once all its mirror topics are writable. A promotion also
@@ -100,7 +103,7 @@ impl<'a> LinkChange<'a> {
                 self.response.topics.push(AlteredTopic {
                     name: Str::copy_from(&topic.name),
                     partitions: topic.partitions.len() as i32,
-                    state: mirror.state.name().into(),
+                    state: if mirror.failures.is_empty() { mirror.state.name() } else { "failed" }.into(),
                     is_changed: self.call.context.image.mirrors.get(&topic.id) != Some(mirror),
                     common_ends: mirror.offsets.iter().map(|it| it.common_end).collect(),
                 });

@@ -102,6 +102,25 @@ pub(super) fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> R
 }
 
 impl LinkChange<'_> {
+    /// Handles `update`, which replaces all client properties and nothing else.
+    pub fn replace_credentials(&mut self, request: &AlterLinkRequest) -> Result<(), RequestError> {
+        for (topic, _) in self.call.context.image.mirrors_of(self.link.id) {
+            authorize(self.call, Operation::Alter, &topic.name)?;
+        }
+        let expected = &self.link.source_cluster_id;
+        if *request.sync.source_cluster_id != **expected {
+            return Err(invalid(format!(
+                "The new credentials have not reached the link's source, cluster {expected}."
+            )));
+        }
+        if request.properties.iter().map(|it| it.key.len() + it.value.len() + 16).sum::<usize>() > MAX_SETTINGS_BYTES {
+            return Err(invalid(format!("The settings of a link can have at most {MAX_SETTINGS_BYTES} bytes.")));
+        }
+        self.link.settings.properties = settings(request).properties;
+        self.store_link();
+        Ok(())
+    }
+
     pub fn command(&mut self, action: LinkAction, request: &AlterLinkRequest) -> Result<(), RequestError> {
         let image = self.call.context.image;
         let mut chosen = if request.topics.is_empty() { image.mirrors_of(self.link.id) } else { Vec::new() };

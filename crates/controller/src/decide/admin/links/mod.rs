@@ -5,6 +5,7 @@ mod access;
 mod change;
 mod commands;
 mod exclude;
+mod group_settings;
 mod growth;
 mod moved_groups;
 mod progress;
@@ -72,6 +73,7 @@ fn decide(
             if action == LinkAction::Sync {
                 change.apply_updates(sync, rng);
                 change.store_moved_offsets(sync);
+                sync.group_configs.iter().for_each(|group| change.copy_group_settings(group));
             }
             sync.topics.iter().for_each(|topic| change.follow(topic, action == LinkAction::Create, rng));
             change.update_growth(if action == LinkAction::Sync { &sync.grown_topics } else { &[] });
@@ -80,6 +82,7 @@ fn decide(
                 change.report_topics(&[]);
             }
         }
+        LinkAction::Update => change.replace_credentials(request)?,
         LinkAction::Rewind => change.rewind(request, rng)?,
         LinkAction::Exclude => change.exclude(request)?,
         LinkAction::Delete => change.delete(request)?,

@@ -1,0 +1,113 @@
+//! Keeps the settings of share groups equal to the source's, while the topics of these groups follow.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raftsman_metadata::{ConfigResource, Link, NoteKind, Settings};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_link::{LinkSync, SourceGroupConfig, SourceGroupConfigs};
+use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_types::CollectMap;
+use tokio::time::Instant;
+
+use crate::error::LinkError;
+use crate::offsets::GROUPS_PER_REQUEST;
+use crate::round::Round;
+use crate::rules::note;
+use crate::source::{Source, SourceGroup};
+
+/// The source logs every denial, and the permission to list groups with settings is optional.
+const DENIAL_BACKOFF: Duration = Duration::from_secs(600);
+
+const DIFFERENT: &str = "Group settings are not copied: the group has other settings here, and no offsets in the \
+                         source. To copy the settings, delete those in this cluster.";
+
+/// The topics for which a group has offsets in the source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reads {
+    Nothing,
+    /// Some follow this link, and none has become writable.
+    Mirrors,
+    /// The group may run in this cluster, is no share group, or its offsets are unknown.
+    Other,
+}
+
+pub(crate) fn reads_of(round: &Round<'_>, groups: &[SourceGroup]) -> BTreeMap<Str, Reads> {
+    let image = round.image;
+    let reads = |group: &SourceGroup| {
+        let (true, Ok(offsets)) = (group.is_share, &group.offsets) else { return Reads::Other };
+        let mirrors = offsets.iter().filter_map(|it| image.mirrors.get(image.topic_ids.get(&*it.topic)?));
+        let states = Vec::from_iter(mirrors.filter(|it| it.link_id == round.link.id).map(|it| it.state));
+        if offsets.is_empty() {
+            Reads::Nothing
+        } else if states.iter().any(|it| it.follows()) && !states.iter().any(|it| it.is_writable()) {
+            Reads::Mirrors
+        } else {
+            Reads::Other
+        }
+    };
+    groups.iter().map(|group| (group.id.clone(), reads(group))).collect_map()
+}
+
+#[derive(Default)]
+pub(crate) struct SettingsCopier {
+    /// The settings that are known to come from the source, so that the link may also remove them.
+    copied: BTreeMap<Str, Settings>,
+    listing_denied_at: Option<Instant>,
+}
+
+impl SettingsCopier {
+    /// Returns false if this cluster has rejected a group's settings as invalid.
+    pub async fn copy(
+        &mut self,
+        round: &Round<'_>,
+        source: &Source,
+        mut reads: BTreeMap<Str, Reads>,
+        notes: &mut Vec<LinkNote>,
+    ) -> Result<bool, LinkError> {
+        if !source.copies_queues || !round.has(|state| state.follows()) || !source.is_raftsman().await? {
+            return Ok(true);
+        }
+        if self.listing_denied_at.is_none_or(|at| at.elapsed() > DENIAL_BACKOFF) {
+            let configured = source.configured_groups().await?;
+            self.listing_denied_at = configured.is_none().then(Instant::now);
+            for id in configured.unwrap_or_default() {
+                reads.entry(id).or_insert(Reads::Nothing);
+            }
+        }
+        for moved in notes.iter().filter(|it| it.kind == NoteKind::MovedGroup.name()) {
+            reads.remove(&moved.subject);
+        }
+        self.copied.retain(|id, _| reads.contains_key(id));
+        reads.retain(|_, it| *it != Reads::Other);
+        let mut changed = Vec::new();
+        let ids = BTreeSet::from_iter(reads.keys().cloned());
+        for (id, theirs) in source.group_settings(ids, notes).await? {
+            let stored = round.image.configs.get(&ConfigResource::group(&*id));
+            let mut ours = stored.map(|it| (**it).clone()).unwrap_or_default();
+            ours.retain(|key, _| Link::follows_group_setting(key));
+            let follows = reads.get(&id) == Some(&Reads::Mirrors) && !theirs.is_empty();
+            if follows || ours.is_empty() || self.copied.get(&id) == Some(&ours) {
+                changed.extend((theirs != ours).then(|| encode(&id, &theirs)));
+                // An empty entry would keep a failed removal from being repeated.
+                self.copied.extend((!theirs.is_empty()).then_some((id, theirs)));
+            } else if theirs != ours && !theirs.is_empty() {
+                notes.push(note(NoteKind::GroupSettings, &id, DIFFERENT));
+            }
+        }
+        let mut is_complete = true;
+        for groups in changed.chunks(GROUPS_PER_REQUEST) {
+            let rejected = round.send(LinkSync { group_configs: groups.to_vec(), ..LinkSync::default() }).await?;
+            is_complete &= rejected.iter().all(|it| it.kind != NoteKind::Group.name());
+            notes.extend(rejected);
+        }
+        Ok(is_complete)
+    }
+}
+
+fn encode(group_id: &Str, settings: &Settings) -> SourceGroupConfigs {
+    let configs = settings
+        .iter()
+        .map(|(key, value)| SourceGroupConfig { key: Str::copy_from(key), value: Str::copy_from(value) });
+    SourceGroupConfigs { group_id: group_id.clone(), configs: configs.collect() }
+}
