@@ -121,6 +121,13 @@ fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
         let printed = new.try_run(&update(&format!("{}\n{misplaced}", user.properties()))).unwrap_err();
         assert!(printed.contains("${env:LINK_PASSWORD}") && !printed.contains(password), "{printed}");
     }
+    let resolved_here = [
+        "config.providers=env",
+        "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+        r#"sasl.jaas.config=ScramLoginModule required username="${env:PATH}" password="wrong";"#,
+    ];
+    let printed = new.try_run(&update(&format!("{}\n{}", user.properties(), resolved_here.join("\n")))).unwrap_err();
+    assert_has(&printed, &["authentication of ${env:PATH}"]);
     assert_has(&new.try_run(&reference("${env:PATH}")).unwrap_err(), &["only to variables named LINK_"]);
     assert!(!new.run(&reference("${env:LINK_PASSWORD}")).contains("unencrypted"));
     old.write("orders", "b");

@@ -62,6 +62,34 @@ fn drill_and_promote(nodes: usize) {
 }
 
 #[test]
+fn a_queue_keeps_its_dead_letters_after_a_drill_and_its_settings_after_a_promotion() {
+    let (_source, old) = start(&options(1, &[("group.share.max.delivery.count.limit", "20")]));
+    let (_destination, new) = start(&options(1, &[]));
+    old.run("queues create jobs");
+    old.write("dlq.jobs", "a");
+    old.run("kafka-configs --alter --group unrelated --add-config share.delivery.count.limit=20");
+    new.follow(&old, "--topics jobs");
+    new.wait_for_output("link describe east", "dead-letter topic is not copied");
+    new.follow(&old, "");
+    new.wait_for_output("queues list", "jobs jobs 0 0 1 dlq.jobs");
+
+    new.run("link failover east");
+    new.run("queues redrive jobs");
+    new.wait_for_output("queues list", " 0 dlq.jobs");
+    new.run("link rewind east");
+    new.wait_for_output("queues list", " 1 dlq.jobs");
+
+    assert_has(&new.promote("--topic jobs"), &["unrelated: The group's settings are not valid"]);
+    // This waits for a round in which the promoted topic still has offsets in the source.
+    old.run("kafka-configs --alter --group unrelated --add-config share.delivery.count.limit=7");
+    new.wait_for_output("kafka-configs --describe --group unrelated", "limit=7");
+    old.run("kafka-share-groups --delete-offsets --group jobs --topic jobs");
+    old.run("kafka-configs --alter --group jobs --delete-config errors.deadletterqueue.topic.name");
+    new.promote("");
+    assert_has(&new.run("kafka-configs --describe --group jobs"), &["dlq.jobs"]);
+}
+
+#[test]
 fn a_restore_keeps_the_waiting_records_and_repeats_no_finished_ones() {
     let (_directory, url) = directory_bucket();
     let settings = [

@@ -7,6 +7,7 @@ use raftsman_metadata::{ConfigResource, Link, NoteKind, Settings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, SourceGroupConfig, SourceGroupConfigs};
 use raftsman_protocol::messages::describe_links::LinkNote;
+use raftsman_settings::group;
 use raftsman_types::CollectMap;
 use tokio::time::Instant;
 
@@ -57,7 +58,7 @@ pub(crate) struct SettingsCopier {
 }
 
 impl SettingsCopier {
-    /// Returns false if this cluster has rejected a group's settings as invalid.
+    /// Returns false if this cluster has rejected the settings of a group that reads mirror topics.
     pub async fn copy(
         &mut self,
         round: &Round<'_>,
@@ -78,8 +79,9 @@ impl SettingsCopier {
         for moved in notes.iter().filter(|it| it.kind == NoteKind::MovedGroup.name()) {
             reads.remove(&moved.subject);
         }
-        self.copied.retain(|id, _| reads.contains_key(id));
         reads.retain(|_, it| *it != Reads::Other);
+        // A group that may run here keeps its settings, even if it later loses its offsets in the source.
+        self.copied.retain(|id, _| reads.contains_key(id));
         let mut changed = Vec::new();
         let ids = BTreeSet::from_iter(reads.keys().cloned());
         for (id, theirs) in source.group_settings(ids, notes).await? {
@@ -87,6 +89,7 @@ impl SettingsCopier {
             let mut ours = stored.map(|it| (**it).clone()).unwrap_or_default();
             ours.retain(|key, _| Link::follows_group_setting(key));
             let follows = reads.get(&id) == Some(&Reads::Mirrors) && !theirs.is_empty();
+            notes.extend(missing_dead_letters(round, source, &id, &theirs).filter(|_| follows));
             if follows || ours.is_empty() || self.copied.get(&id) == Some(&ours) {
                 changed.extend((theirs != ours).then(|| encode(&id, &theirs)));
                 // An empty entry would keep a failed removal from being repeated.
@@ -97,12 +100,25 @@ impl SettingsCopier {
         }
         let mut is_complete = true;
         for groups in changed.chunks(GROUPS_PER_REQUEST) {
-            let rejected = round.send(LinkSync { group_configs: groups.to_vec(), ..LinkSync::default() }).await?;
+            let mut rejected = round.send(LinkSync { group_configs: groups.to_vec(), ..LinkSync::default() }).await?;
+            // A group without offsets may have nothing to do with this link, so it only gets a warning.
+            for unused in rejected.iter_mut().filter(|it| reads.get(&it.subject) == Some(&Reads::Nothing)) {
+                *unused = note(NoteKind::GroupSettings, &unused.subject, &unused.message);
+            }
             is_complete &= rejected.iter().all(|it| it.kind != NoteKind::Group.name());
             notes.extend(rejected);
         }
         Ok(is_complete)
     }
+}
+
+/// Warns if the link leaves out the group's dead-letter topic. The note is also for users who may not know its name.
+fn missing_dead_letters(round: &Round<'_>, source: &Source, id: &str, settings: &Settings) -> Option<LinkNote> {
+    let topic: &str = settings.get(group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name()).filter(|it| !it.is_empty())?;
+    let is_selected = source.selection.has_topic(topic) && !source.selection.excludes_topic(topic);
+    let message = "The group's dead-letter topic is not copied, so failed jobs would wait after a switch. Add the \
+                   topic to the link, or create it in this cluster.";
+    (!is_selected && round.image.topic_by_name(topic).is_none()).then(|| note(NoteKind::GroupSettings, id, message))
 }
 
 fn encode(group_id: &Str, settings: &Settings) -> SourceGroupConfigs {

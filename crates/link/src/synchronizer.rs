@@ -117,7 +117,7 @@ impl Synchronizer {
         }
         let promoted = promoted_offsets(round, status, &groups);
         let reads = reads_of(round, &groups);
-        let mut copied = self.offsets.copy(round, status, groups, notes).await;
+        let mut copied = self.offsets.copy(round, status, source.with_redrive_groups(groups), notes).await;
         let late = self.late_commits.check(round, &source.selection, promoted, &mut copied, notes).await;
         if features::has_link_accounts(round.image) {
             let moved_offsets = self.offsets.changed_moves(round.link, late);

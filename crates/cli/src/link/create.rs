@@ -1,7 +1,7 @@
 use std::path::Path;
 
-use raftsman_client::Client;
 use raftsman_client::link_status::{DescribedLink, is_writable};
+use raftsman_client::{Client, Redaction};
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
@@ -9,15 +9,16 @@ use raftsman_tools::dialog::confirm;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::say;
 
-use super::arguments::Create;
+use super::arguments::{Create, Target};
 use super::describe::{DRY_RUN, print_changes};
 use super::source_config::source_properties;
 
 pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     let name = &arguments.target.name;
+    let (properties, redaction) = link_properties(arguments.source_config.as_deref())?;
     let request = AlterLinkRequest {
         bootstrap_servers: arguments.from.clone().into(),
-        properties: link_properties(arguments.source_config.as_deref())?,
+        properties,
         topic_pattern: arguments.topics.clone().unwrap_or_default().into(),
         group_pattern: arguments.groups.clone().unwrap_or_default().into(),
         excluded_topics: arguments.exclude_topics.clone().unwrap_or_default().into(),
@@ -33,7 +34,7 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     if let Some(link) = &existing {
         confirm_scope(link, &request, arguments.yes)?;
     }
-    let response = client.alter_link(&request).await?;
+    let response = client.alter_link(&request).await.map_err(|error| redacted(error.into(), &redaction))?;
     print_changes(&response);
     if arguments.start_at != 0 {
         say!("Note: --start-at applies only to the topics that this command creates, and not to compacted topics.");
@@ -60,9 +61,22 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn link_properties(file: Option<&Path>) -> Result<Vec<LinkProperty>, Failure> {
-    let properties = source_properties(file)?.into_iter();
-    Ok(properties.map(|(key, value)| LinkProperty { key: key.into(), value: value.into() }).collect())
+pub async fn update(client: &Client, target: &Target, source_config: &Path) -> Result<(), Failure> {
+    let (properties, redaction) = link_properties(Some(source_config))?;
+    let request = AlterLinkRequest { properties, ..target.request(LinkAction::Update) };
+    super::change(client, request, "updated").await.map_err(|failure| redacted(failure, &redaction))
+}
+
+fn link_properties(file: Option<&Path>) -> Result<(Vec<LinkProperty>, Redaction), Failure> {
+    let (properties, redaction) = source_properties(file)?;
+    let properties = properties.into_iter().map(|(key, value)| LinkProperty { key: key.into(), value: value.into() });
+    Ok((properties.collect(), redaction))
+}
+
+/// Brokers cannot tell which values were resolved on this machine, and may quote them.
+fn redacted(failure: Failure, redaction: &Redaction) -> Failure {
+    let message = redaction.apply(&failure.to_string());
+    if message == failure.to_string() { failure } else { Failure::Message(message) }
 }
 
 /// Names the patterns that change, and asks if one was omitted.

@@ -29,11 +29,7 @@ pub fn run(Arguments { target, verb }: &Arguments) -> Result<ExitCode, Failure> 
         let client = &client;
         let work = match verb {
             Verb::Create(arguments) => create::run(client, arguments).boxed_local(),
-            Verb::Update { target, source_config } => {
-                let properties = create::link_properties(Some(source_config))?;
-                change(client, AlterLinkRequest { properties, ..target.request(LinkAction::Update) }, "updated")
-                    .boxed_local()
-            }
+            Verb::Update { target, source_config } => create::update(client, target, source_config).boxed_local(),
             Verb::List => describe::list(client).boxed_local(),
             Verb::Describe { name, topics, partitions } => {
                 describe::run(client, name.as_deref(), topics, *partitions).boxed_local()

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use raftsman_client::TlsSettings;
+use raftsman_client::{Redaction, TlsSettings};
 use raftsman_config::{JavaOptions, read_text};
 use raftsman_metadata::SourceProperties;
 use raftsman_settings::syntax::{Placeholder, properties};
@@ -14,8 +14,8 @@ use raftsman_types::CollectMap;
 
 /// The client settings for the source. If the file declares config providers, its placeholders are
 /// resolved on this machine. Otherwise they are references that the brokers resolve.
-pub(super) fn source_properties(file: Option<&Path>) -> Result<BTreeMap<String, String>, Failure> {
-    let Some(path) = file else { return Ok(BTreeMap::new()) };
+pub(super) fn source_properties(file: Option<&Path>) -> Result<(BTreeMap<String, String>, Redaction), Failure> {
+    let Some(path) = file else { return Ok(Default::default()) };
     let text = read_text(path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
     let (values, unnamed) = parse(&text).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
     let protocol = values.iter().rfind(|(key, _)| key == "security.protocol").map(|(_, it)| it.to_ascii_uppercase());
@@ -45,7 +45,7 @@ pub(super) fn source_properties(file: Option<&Path>) -> Result<BTreeMap<String, 
         let java = JavaOptions::of_process();
         TlsSettings::read(|key| properties.get(key).or_else(|| java.get(key)).map(str::to_owned))
             .and_then(|settings| settings.inline_stores(&mut used))
-            .map_err(|error| Failure::Usage(error.to_string()))?;
+            .map_err(|error| Failure::Usage(properties.redaction.apply(&error.to_string())))?;
     }
     used.extend((!references.is_empty()).then(|| (SourceProperties::REFERENCES.to_owned(), "true".to_owned())));
     // Most client files have this key, and --from overrides it.
@@ -59,7 +59,7 @@ pub(super) fn source_properties(file: Option<&Path>) -> Result<BTreeMap<String, 
     if !unused.is_empty() {
         complain!("WARN without effect on the link: {}", unused.join(", "));
     }
-    Ok(used)
+    Ok((used, properties.redaction.clone()))
 }
 
 type Parsed = (Vec<(String, String)>, Vec<(String, usize)>);
@@ -94,7 +94,7 @@ mod tests {
             );
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(&file, text).unwrap();
-            let sent = Vec::from_iter(source_properties(Some(file.path())).unwrap());
+            let sent = Vec::from_iter(source_properties(Some(file.path())).unwrap().0);
             let keys: Vec<&str> = sent.iter().map(|(key, _)| key.as_str()).collect();
             assert_eq!(
                 keys,

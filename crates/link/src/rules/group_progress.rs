@@ -30,6 +30,11 @@ impl GroupProgress {
         self.finished().fold(self.offset, |sum, range| sum.saturating_add(range.end.saturating_sub(range.start)))
     }
 
+    /// Whether both skip the same records. Unknown ranges count as unfinished.
+    pub fn matches(&self, other: &GroupProgress) -> bool {
+        self.offset == other.offset && self.finished().eq(other.finished())
+    }
+
     /// The progress in a log with only these offsets. Other records will get the later offsets.
     #[must_use]
     pub fn within(&self, log: Range<Offset>) -> GroupProgress {
@@ -50,6 +55,13 @@ impl GroupProgress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn records_that_a_trial_has_finished_differ_from_unknown_ranges() {
+        let local = |bounds: &[Offset]| GroupProgress { offset: 1, finished_bounds: Some(bounds.to_vec()) };
+        assert!(local(&[]).matches(&GroupProgress::at(1)));
+        assert!(!local(&[2, 3]).matches(&GroupProgress::at(1)));
+    }
 
     #[test]
     fn every_log_keeps_exactly_the_finished_records_that_it_has() {

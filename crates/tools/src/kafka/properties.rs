@@ -23,7 +23,8 @@ pub struct Properties {
     asked: RefCell<BTreeSet<String>>,
     /// Keys that warnings do not show.
     stray: BTreeSet<String>,
-    pub(super) redaction: Redaction,
+    /// Hides the values of resolved placeholders.
+    pub redaction: Redaction,
 }
 
 /// Reads a file, if one is named, and the flags over it.

@@ -162,14 +162,10 @@ async fn copy(
     let mut is_behind_promotion = false;
     for sent in &group.offsets {
         let LinkedOffset { topic_id, partition, .. } = *sent;
-        let (mut ours, metadata) =
-            stored.remove(&(topic_id, partition)).unwrap_or((GroupProgress::at(-1), Str::default()));
+        let (ours, metadata) = stored.remove(&(topic_id, partition)).unwrap_or((GroupProgress::at(-1), Str::default()));
         let theirs = GroupProgress::of(sent);
-        if theirs.finished_bounds.is_none() {
-            ours.finished_bounds = None;
-        }
-        let offset = ours.position();
-        let is_unchanged = ours == theirs && *metadata == *sent.metadata.as_deref().unwrap_or_default();
+        let offset = if theirs.finished_bounds.is_some() { ours.position() } else { ours.offset };
+        let is_unchanged = ours.matches(&theirs) && *metadata == *sent.metadata.as_deref().unwrap_or_default();
         let is_behind = offset.max(0) < theirs.position();
         let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
         if state_of(sent).is_some_and(LinkState::is_writable) {
