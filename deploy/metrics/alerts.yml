@@ -85,13 +85,13 @@ groups:
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
       - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
-        expr: max by (group, topic) (raftsman_share_oldest_due_age_seconds) > 600
+        expr: max by (group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A job of group {{ $labels.group }} in {{ $labels.topic }} has been due for {{ $value | humanizeDuration }}: check the workers"
       - alert: RaftsmanQueueBacklogGrows
-        expr: sum by (group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000 and max by (group, topic) (raftsman_share_oldest_due_age_seconds) > 60
+        expr: sum by (group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000 and max by (group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 60
         for: 15m
         labels: {severity: warning}
         annotations:

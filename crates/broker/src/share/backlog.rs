@@ -89,10 +89,11 @@ impl ShareService {
         let image = shared.image();
         let settings = ShareGroupSettings::of(&image, &self.0.config, group);
         let rules = settings.rules(&image, group, at.topic_id);
-        if report.pending_dead_letters > 0 {
-            shared.tokio.spawn(boxed(self.clone().resume_dead_letters(key.clone(), settings)));
-        }
         let start = offset_at(shared, *at, leader_epoch, EARLIEST).await?.max(report.start_offset);
+        let has_lost_jobs = start > report.start_offset && shared.is_queue(group, *at);
+        if has_lost_jobs || report.pending_dead_letters > 0 {
+            shared.tokio.spawn(boxed(self.clone().catch_up(key.clone(), settings)));
+        }
         let end = offset_at(shared, *at, leader_epoch, LATEST).await?;
         let mut excluded = Vec::from_iter(report.finished.iter().map(|range| range.start_offset..range.end_offset));
         let records = OffsetRanges::new(start..end, excluded.clone()).count();
@@ -120,10 +121,17 @@ impl ShareService {
         Ok(Measurement { backlog, taken: Instant::now(), search, basis, finished })
     }
 
-    /// Loads a share partition, so that it writes the dead letters of an earlier leader even if no member fetches.
-    async fn resume_dead_letters(self, (group, at): GroupPartition, settings: ShareGroupSettings) {
-        if let Err(error) = self.partition(&group, at, &settings).await {
-            tracing::debug!(%group, partition = %at, %error, "dead letters wait for the next progress report");
+    /// Loads a share partition, so that it counts deleted jobs and writes the dead letters of an earlier leader, even if
+    /// no member fetches.
+    async fn catch_up(self, (group, at): GroupPartition, settings: ShareGroupSettings) {
+        match self.partition(&group, at, &settings).await {
+            Ok(driver) if driver.check_for_reset(Duration::ZERO).await.is_none() && driver.is_current() => {
+                driver.trim_to_log().await
+            }
+            Ok(_) => {}
+            Err(error) => {
+                tracing::debug!(%group, partition = %at, %error, "loading waits for the next progress report")
+            }
         }
     }
 

@@ -243,8 +243,7 @@ impl Driver {
     fn must_keep_dead_letters(&self) -> bool {
         let image = self.shared.image();
         let name = image.group_setting(&self.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
-        name.is_some_and(|name| !name.is_empty())
-            && image.topic(self.at.topic_id).is_some_and(|topic| image.is_queue(&self.key.group, topic))
+        name.is_some_and(|name| !name.is_empty()) && self.shared.is_queue(&self.key.group, self.at)
     }
 
     /// Writes as many dead letters as fit into one batch. Returns the outcome, and the last offset of the source

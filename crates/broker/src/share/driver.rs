@@ -49,6 +49,11 @@ impl Shared {
         self.dead_letters.peers.image()
     }
 
+    pub fn is_queue(&self, group: &str, at: TopicIdPartition) -> bool {
+        let image = self.image();
+        image.topic(at.topic_id).is_some_and(|topic| image.is_queue(group, topic))
+    }
+
     /// The partition's leader epoch, if this broker is its leader.
     pub fn leader_epoch(&self, at: TopicIdPartition) -> Option<LeaderEpoch> {
         let state = self.replicas.partition_state(at)?;
@@ -205,11 +210,7 @@ impl Driver {
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }
-        BeforeChange {
-            now,
-            readiness: machine.readiness(now, &inner.limits),
-            removed: machine.removed_count(&inner.limits),
-        }
+        BeforeChange { now, readiness: machine.readiness(now, &inner.limits), removed: machine.removed_count() }
     }
 
     /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
@@ -221,7 +222,7 @@ impl Driver {
         }
         let machine = inner.kept.machine();
         inner.budget.set_used(machine.passed_over_count(&inner.limits));
-        let records = machine.removed_count(&inner.limits) - before.removed;
+        let records = machine.removed_count() - before.removed;
         if records > 0 {
             self.shared.removed.add(records);
             tracing::warn!(group = %self.key.group, partition = %self.at, records, "retention or DeleteRecords removed waiting records before the share group finished them");
@@ -332,7 +333,8 @@ impl Driver {
     /// unavailable.
     pub(super) async fn trim_to_log(self: &Arc<Self>) {
         if let Ok(log_start) = offset_at(&self.shared, self.at, self.leader_epoch, EARLIEST).await {
-            self.change(|machine, _| machine.trim(log_start));
+            let is_queue = self.shared.is_queue(&self.key.group, self.at);
+            self.change(|machine, _| machine.trim(log_start, is_queue));
         }
     }
 

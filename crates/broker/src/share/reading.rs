@@ -130,6 +130,13 @@ impl Reading {
         !self.found.is_empty() || self.next < self.log_start
     }
 
+    /// A queue's small fetches would often consist of one transaction marker, which librdkafka never acknowledges.
+    fn hide_markers(&mut self) {
+        for (found, batch) in self.found.iter_mut().zip(&self.batches) {
+            found.is_visible &= !batch.is_control();
+        }
+    }
+
     fn takes_any_size(&self) -> bool {
         self.bytes == 0 && self.at_least_one
     }
@@ -208,8 +215,11 @@ impl Driver {
                 if self.is_lost() {
                     return Err(ErrorCode::NotLeaderOrFollower);
                 }
+                if may_wait {
+                    reading.hide_markers();
+                }
                 let (acquired, _) = self.change(|machine, now| {
-                    machine.trim(reading.log_start);
+                    machine.trim(reading.log_start, may_wait);
                     machine.acquire(now, &limits, fetch.request, from, &reading.found)
                 });
                 if !acquired.is_empty() {
@@ -255,7 +265,7 @@ impl Driver {
         let inspection = decoding::run(bytes, quotas, inspect).await?.map_err(|_| ErrorCode::CorruptMessage)?;
         memory.keep(response_bytes);
         self.change(|machine, _| {
-            machine.trim(reading.log_start);
+            machine.trim(reading.log_start, machine.may_wait(limits));
             machine.inspect(limits, &inspection);
         });
         Ok(Some(reading))

@@ -119,9 +119,8 @@ pub struct SharePartition {
     holds_early_records: bool,
     /// How often each record was the first that a member held when it closed its session.
     returns: BTreeMap<Offset, u8>,
-    /// The number of unfinished records that were deleted from the log: those that waited, and the available ones.
-    removed_waiting: u64,
-    removed_available: u64,
+    /// See [`WaitingSummary::removed`].
+    removed: u64,
     abandoned: Option<Abandoned>,
 }
 
@@ -220,14 +219,16 @@ impl SharePartition {
     }
 
     /// Drops the delivery state of the records below the new log start offset.
-    pub fn trim(&mut self, log_start: Offset) {
+    pub fn trim(&mut self, log_start: Offset, is_queue: bool) {
         if log_start > self.start {
             self.extend_to(log_start - 1);
             let waiting = self.waiting_count() + self.spans.count(Kind::Archiving);
             let available = self.spans.count(Kind::Available);
             self.spans.clear(self.start, log_start - 1);
-            self.removed_waiting += waiting.abs_diff(self.waiting_count() + self.spans.count(Kind::Archiving));
-            self.removed_available += available.abs_diff(self.spans.count(Kind::Available));
+            self.removed += waiting.abs_diff(self.waiting_count() + self.spans.count(Kind::Archiving));
+            if is_queue {
+                self.removed += available.abs_diff(self.spans.count(Kind::Available));
+            }
             self.record_change(ChangedRange { first: self.start, last: log_start - 1, is_finished: true });
             self.start = log_start;
             self.log_start = log_start;

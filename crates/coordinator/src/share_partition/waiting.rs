@@ -102,8 +102,8 @@ impl SharePartition {
     }
 
     /// See [`WaitingSummary::removed`].
-    pub fn removed_count(&self, limits: &Limits) -> u64 {
-        self.removed_waiting + if self.may_wait(limits) { self.removed_available } else { 0 }
+    pub fn removed_count(&self) -> u64 {
+        self.removed
     }
 
     /// The records that wait for their due time.
@@ -138,7 +138,7 @@ impl SharePartition {
             next_due: wait_ms.map(|wait_ms| WallTime(wall.0.saturating_add(wait_ms))),
             blocking_offset,
             is_limit_reached,
-            removed: self.removed_count(limits),
+            removed: self.removed,
         }
     }
 

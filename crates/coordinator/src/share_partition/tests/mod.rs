@@ -81,7 +81,7 @@ fn a_member_is_rejected_that_comes_after_another_has_finished_its_record() {
     partition.acknowledge(at(1), &LIMITS, "b", &accept).unwrap();
     assert_eq!(partition.start(), 11);
     assert_eq!(partition.acknowledge(at(1), &LIMITS, "a", &accept), Err(ErrorCode::InvalidRecordState));
-    partition.trim(20);
+    partition.trim(20, false);
     assert_eq!(partition.acknowledge(at(1), &LIMITS, "a", &accept), Ok(()), "it is gone from the log");
 }
 
@@ -125,7 +125,7 @@ fn offsets_without_a_record_are_finished() {
     assert_eq!(partition.start(), 14);
     partition.acknowledge(at(1), &LIMITS, "a", &say(14, 15, Acknowledgement::Accept)).unwrap();
     assert_eq!(partition.start(), 20);
-    partition.trim(21);
+    partition.trim(21, false);
     assert_eq!((partition.start(), partition.end()), (21, 22));
 }
 

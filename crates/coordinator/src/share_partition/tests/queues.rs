@@ -263,7 +263,7 @@ fn a_stuck_key_stops_at_the_limit_and_is_reported() {
     let stuck = WaitingSummary { blocked: 5, blocking_offset: Some(2), is_limit_reached: true, ..Default::default() };
     assert_eq!(queue.waiting(), stuck);
     assert_eq!(queue.machine().next_to_inspect(&limits), None);
-    queue.machine().trim(4);
+    queue.machine().trim(4, true);
     queue.store();
     assert_eq!((queue.poll(), queue.waiting().removed), (vec![4, 7], 2));
 }
@@ -276,7 +276,7 @@ fn removed_records_are_counted_although_the_new_leader_has_not_read_them() {
         queue.acknowledge("a", &[1], Accept);
         queue.store();
         queue.fail_over();
-        queue.machine().trim(4);
+        queue.machine().trim(4, rules.needs_inspection());
         assert_eq!(queue.waiting().removed, removed);
     }
 }
@@ -383,7 +383,7 @@ fn every_way_to_give_up_a_record_is_counted_unless_it_leaves_a_dead_letter() {
         queue.now = at(31);
         let expected = (!keeps_dead_letters).then_some(Abandoned { records: 4, first: 2, last: 5 });
         assert_eq!(queue.machine().take_abandoned(), expected);
-        queue.machine().trim(6);
+        queue.machine().trim(6, false);
         assert_eq!(queue.waiting().removed, if keeps_dead_letters { 4 } else { 0 });
     }
 }

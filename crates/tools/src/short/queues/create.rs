@@ -55,7 +55,7 @@ pub struct Create {
     /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
-    /// Use the topic even if it has records. They all become jobs.
+    /// Use the topic even if it has records. They all become jobs, unless the share group is already past them.
     #[arg(long)]
     use_existing_topic: bool,
     /// Succeed if the queue exists, and leave it unchanged.
@@ -120,6 +120,9 @@ impl Create {
 
 pub async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(), Failure> {
     let name = &arguments.queue;
+    if arguments.config.iter().any(|(key, value)| key == topic::CLEANUP_POLICY.name() && value.contains("compact")) {
+        return Err(Failure::Usage("a queue cannot be compacted, which would remove jobs".to_owned()));
+    }
     let queue = Queue::of(client, name, groups::find(client, name).await?).await?;
     if queue.exists() && !queue.topics().is_empty() {
         if !arguments.if_not_exists {
@@ -234,6 +237,12 @@ async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]
     }
     // The offsets make the backlog known before the first worker. Running workers set them automatically.
     if let Some(group) = &queue.group {
+        if ranges.starts.iter().any(|(at, start)| group.committed.get(at).is_some_and(|it| it.offset > *start)) {
+            complain!(
+                "WARN the share group has already finished or skipped some records. To run them too, stop the \
+                 workers and run: raftsman groups reset {jobs} --to start"
+            );
+        }
         ranges.starts.retain(|at, _| group.described.members.is_empty() && !group.committed.contains_key(at));
     }
     if !ranges.starts.is_empty() {

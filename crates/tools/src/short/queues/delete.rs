@@ -18,7 +18,8 @@ use crate::short::groups::check_inactive;
 #[derive(Debug, Args)]
 pub struct Delete {
     queue: String,
-    /// Delete only the share group and its settings. Topics that other groups use are always kept.
+    /// Delete only the share group and its settings. Topics that other groups use are kept anyway, if you may
+    /// describe those groups.
     #[arg(long)]
     keep_topics: bool,
     /// Do not ask for confirmation.
@@ -38,11 +39,13 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
     let question =
         format!("Unfinished jobs: {jobs}. Dead letters: {letters}. Delete group {name}{parts} from {servers}");
     confirm(arguments.yes, &question)?;
-    delete_group(client, name).await?;
+    // Without the group, the finished jobs of a topic that cannot be deleted would run again.
     for topic in &topics {
-        client.delete_topic(topic).await?;
+        let failed = |why| Failure::Message(format!("cannot delete topic {topic}, so the queue is kept: {why}"));
+        client.delete_topic(topic).await.map_err(failed)?;
         format.done("Deleted", "topic", topic);
     }
+    delete_group(client, name).await?;
     // While the dead letters exist, a new queue of this name must not redrive them again.
     if topics.iter().any(|topic| Some(&**topic) == queue.dead_letter_topic()) {
         delete_group(client, &queue.redrive_group()).await?;
@@ -64,7 +67,8 @@ async fn delete_group(client: &Client, name: &str) -> Result<(), Failure> {
     }
 }
 
-/// The topics that are named after the queue, and that only the queue uses. Says why the others are kept.
+/// The topics that are named after the queue, and that only the queue uses, with the jobs first.
+/// Says why the others are kept.
 async fn own_topics(client: &Client, queue: &Queue) -> Result<Vec<String>, Failure> {
     let unknown =
         |why| Failure::Message(format!("cannot tell whether other groups use the topics: {why}; see --keep-topics"));
@@ -89,6 +93,7 @@ async fn own_topics(client: &Client, queue: &Queue) -> Result<Vec<String>, Failu
         };
         complain!("Topic {topic} is kept, because {why}. `raftsman topics delete` deletes it.");
     }
+    own.sort_unstable_by_key(|topic| *topic != queue.name);
     Ok(own)
 }
 

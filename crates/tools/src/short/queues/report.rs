@@ -2,14 +2,16 @@
 
 use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::{Client, ConfigEntry, ConfigSource};
+use raftsman_settings::group;
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 
-use super::queue::Queue;
+use super::queue::{Queue, value};
 use crate::dialog::{Format, printable};
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::short::group_report::{check_all_listed, member, waiting};
+use crate::short::{LogRanges, find_partitions};
 
 const SUMMARY: [&str; 6] = ["QUEUE", "TOPICS", "WORKER-COUNT", "UNFINISHED", "DEAD-LETTERS", "DEAD-LETTER-TOPIC"];
 
@@ -64,6 +66,8 @@ pub async fn summary(client: &Client, queue: &Queue, problems: &mut Vec<String>)
     let group = queue.group.as_ref().filter(|group| !group.partitions().is_empty());
     let unfinished: Option<i64> =
         group.and_then(|group| group.partitions().into_iter().map(|at| group.unfinished.get(at)).sum());
+    let unread = unread_jobs(client, queue).await;
+    let unread = unread.map_err(|why| problems.push(format!("the jobs of {name} are unknown: {why}"))).ok();
     if group.is_none() {
         problems.push(format!("queue {name} reads no topic; start a worker, or repeat `raftsman queues create`"));
     } else if unfinished.is_none() {
@@ -80,10 +84,28 @@ pub async fn summary(client: &Client, queue: &Queue, problems: &mut Vec<String>)
         "queue": name,
         "topics": queue.topics(),
         "worker_count": queue.group.as_ref().map_or(0, |group| group.described.members.len()),
-        "unfinished": unfinished,
+        "unfinished": unfinished.zip(unread).map(|(known, unread)| known + unread),
         "dead_letters": dead_letters,
         "dead_letter_topic": queue.dead_letter_topic(),
     })
+}
+
+/// Counts the jobs in partitions that were added since a worker last ran. The group has no offsets for them yet.
+async fn unread_jobs(client: &Client, queue: &Queue) -> Result<i64, Failure> {
+    if value(&queue.settings, group::SHARE_AUTO_OFFSET_RESET.name()) != Some("earliest") {
+        return Ok(0);
+    }
+    let known = queue.group.as_ref().map(Group::partitions).unwrap_or_default();
+    let mut added = Vec::new();
+    for topic in queue.topics() {
+        added.extend(find_partitions(client, topic, &[]).await?.into_iter().filter(|at| !known.contains(at)));
+    }
+    if added.is_empty() {
+        return Ok(0);
+    }
+    let ranges = LogRanges::ask(client, added).await?;
+    ranges.check_complete()?;
+    Ok(ranges.ends.values().zip(ranges.starts.values()).map(|(end, start)| end - start).sum())
 }
 
 fn partition(group: &Group, at: &TopicPartition) -> Value {

@@ -4,9 +4,11 @@ use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::describe_integrity::DescribeIntegrityRequest;
 use raftsman_records::BatchBuilder;
+use raftsman_replica::{Acks, AppendOrigin};
 use raftsman_types::LeaderEpoch;
 
 use super::*;
+use crate::api::tests::read_committed::marker;
 use crate::api::tests::sole::now_ms;
 use crate::share::Backlog;
 
@@ -117,6 +119,34 @@ async fn the_backlog_is_measured_without_members_and_scheduled_records_have_no_a
     assert_eq!(measure().await, (3, 2));
     sole.broker.state.share.check(Instant::now() + Duration::from_secs(60)).await;
     assert!(sole.broker.state.share.backlogs().is_empty());
+}
+
+#[tokio::test]
+async fn deleted_jobs_are_counted_without_members_and_stay_counted_when_the_delay_is_removed() {
+    let mut sole = leader().await;
+    let share = sole.broker.state.share.clone();
+    sole.set(&[("delivery.delay.ms", "0")]);
+    reset_offset(&sole, 0).await;
+    sole.broker.state.replicas.delete_records(AT, 2).unwrap();
+    assert_eq!(backlog(&sole).await.records, 1);
+    until(|| share.removed_waiting_records() == 2).await;
+    assert_eq!(acquired(fetch(&sole, "a", 0).await), [(2, 2, 1)]);
+    sole.set(&[("delivery.delay.ms", "-1")]);
+    assert_eq!(acquired(fetch(&sole, "b", 0).await), []);
+    assert_eq!(share.removed_waiting_records(), 2);
+}
+
+#[tokio::test]
+async fn only_a_queue_skips_transaction_markers() {
+    for (backoff_ms, first) in [("1", 4), ("0", 3)] {
+        let sole = leader_with(BACKOFF, backoff_ms).await;
+        let replicas = &sole.broker.state.replicas;
+        let origin = AppendOrigin::Coordinator(replicas.partition_state(AT).unwrap().leader_epoch);
+        replicas.append(AT, marker(1, true), Acks::Leader, origin).unwrap();
+        schedule(&sole, &[0]).await;
+        reset_offset(&sole, 3).await;
+        assert_eq!(acquired(fetch(&sole, "a", 0).await), [(first, 4, 1)]);
+    }
 }
 
 #[tokio::test]

@@ -311,13 +311,13 @@ fn read(
     };
     match replicas.fetch(origin.at, read) {
         Ok(fetched) => {
-            machine.trim(fetched.log_start_offset);
+            machine.trim(fetched.log_start_offset, false);
             let batches = batches(&fetched)?;
             let found = batches.iter().map(|batch| found(batch, &fetched)).collect();
             Ok((batches, found))
         }
         Err(FetchError::OffsetOutOfRange { start, .. }) if from < start => {
-            machine.trim(start);
+            machine.trim(start, false);
             Ok(Default::default())
         }
         Err(error) => Err(error.error_code()),
