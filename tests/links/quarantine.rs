@@ -50,7 +50,7 @@ fn rewind_and_export(nodes: usize) {
     new.run("kafka-configs --alter --topic emptied --add-config cleanup.policy=compact");
     new.write("orders", &vec!["x".repeat(600_000); 2].join(" "));
     for (value, end) in [("aborted", End::Abort), ("committed", End::Commit), ("open", End::LeaveOpen)] {
-        new.transact(1, value, end).unwrap();
+        new.transact(1, value, end).expect("the transaction runs");
     }
     let contents = |side: &Side| {
         let records = side.records(&at("orders", 0), true).into_iter();
@@ -67,16 +67,21 @@ fn rewind_and_export(nodes: usize) {
 
     let count = |flags: &str| new.run(&format!("quarantine export {flags}")).lines().count();
     assert_eq!([count("emptied"), count("orders --uncommitted")], [1, 5]);
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, new.run("quarantine export orders")).unwrap();
-    assert!(run_with_input(&old, "produce orders --records --keep-partitions", file.reopen().unwrap()).0);
+    let file = tempfile::NamedTempFile::new().expect("a file can be created");
+    std::fs::write(&file, new.run("quarantine export orders")).expect("the file is writable");
+    assert!(
+        run_with_input(&old, "produce orders --records --keep-partitions", file.reopen().expect("the file exists")).0
+    );
     assert!(contents(&old) == written);
 
-    let listed: serde_json::Value = serde_json::from_str(&new.run("quarantine list orders --json")).unwrap();
-    let segment = format!("{}/{:020}.log", listed[0]["path"].as_str().unwrap(), 2);
-    let mut bytes = std::fs::read(&segment).unwrap();
+    let listed: serde_json::Value =
+        serde_json::from_str(&new.run("quarantine list orders --json")).expect("the output is JSON");
+    let segment = format!("{}/{:020}.log", listed[0]["path"].as_str().expect("a path"), 2);
+    let mut bytes = std::fs::read(&segment).expect("the segment exists");
     bytes[1000] ^= 1;
-    std::fs::write(&segment, bytes).unwrap();
-    let printed = new.try_run(&format!("quarantine export orders --node {}", listed[0]["node"])).unwrap_err();
+    std::fs::write(&segment, bytes).expect("the segment is writable");
+    let printed = new
+        .try_run(&format!("quarantine export orders --node {}", listed[0]["node"]))
+        .expect_err("the segment is corrupt");
     assert_has(&printed, &["Exported 2 records", "corrupt bytes"]);
 }
