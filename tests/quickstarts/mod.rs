@@ -60,7 +60,13 @@ fn each_cargo_command_of_the_readme_is_run_somewhere() {
     for command in Document::read("README.md").commands().filter(|command| command.starts_with("cargo ")) {
         // The tests in `crates/cli/tests/quick` run these with the program that `cargo run` builds.
         let is_trial = ["cargo run -- demo", "cargo run -- cluster"].contains(&command);
-        let is_step = ci.lines().any(|line| line == format!("step {command}"));
+        let step = match command {
+            "cargo test" => r#"cargo test 2>&1 | tee "$target/quick-tests.log""#,
+            // This step runs the tests of both commands, except those that `cargo test` has passed.
+            "cargo xtask test" | "cargo xtask test --rest" => r#"cargo xtask test --after "$target/quick-tests.log""#,
+            other => other,
+        };
+        let is_step = ci.lines().any(|line| !line.starts_with('#') && line.ends_with(&format!("step {step}")));
         assert!(command == INSTALL || is_trial || is_step, "{command}");
     }
 }
