@@ -1,9 +1,49 @@
-# Alerts for Prometheus. docs/metrics.md explains the metrics.
+# Alerts for Prometheus. docs/metrics.md explains the metrics, and tests/cluster/alerts has test cases for each alert.
+#
+# Targets belong to the same cluster if they agree in the labels job, cluster, namespace and raftsman_cluster, all of
+# which may be absent. Every aggregation keeps these labels. A target is a node if its job is "raftsman", or if it has
+# reported raftsman_node_ready within a day.
 groups:
   - name: raftsman
     rules:
+      - alert: RaftsmanClusterDown
+        expr: max by (job, cluster, namespace, raftsman_cluster) (up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d]))) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of the cluster can be scraped"
+      # The match on instance omits raftsman_cluster, so that a cluster is not missing after it gets that label.
+      - alert: RaftsmanClusterMissing
+        expr: >-
+          group by (job, cluster, namespace, raftsman_cluster) (last_over_time(raftsman_node_ready[1d]))
+          unless on (job, cluster, namespace, raftsman_cluster) (
+            up{job="raftsman"} or (last_over_time(raftsman_node_ready[1d]) and on (job, cluster, namespace, instance) up)
+          )
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"
+      - alert: RaftsmanNoTargets
+        expr: absent(up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d])))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus has no Raftsman targets: check the scrape configuration or the PodMonitor's labels"
+      # Compares the targets with the registered brokers, and with the controllers of an hour ago. Targets that are
+      # down or not ready report no role and have their own alerts, so they count as present.
+      - alert: RaftsmanNodeMissing
+        expr: >-
+          max by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activebrokercount + kafka_controller_kafkacontroller_fencedbrokercount)
+          > count by (job, cluster, namespace, raftsman_cluster) (kafka_server_kafkaserver_brokerstate or raftsman_node_ready == 0 or up == 0)
+          or
+          count by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount offset 1h)
+          > count by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount or raftsman_node_ready == 0 or up == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"
       - alert: RaftsmanNodeDown
-        expr: up{job="raftsman"} == 0
+        expr: (up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d]))) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -14,38 +54,64 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
+      # The second operand supplies 0 if only brokers respond, because they do not report the metric.
       - alert: RaftsmanNoController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: >-
+          (
+            sum by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount)
+            or 0 * group by (job, cluster, namespace, raftsman_cluster) (last_over_time(kafka_controller_kafkacontroller_activecontrollercount[1d]))
+            and on (job, cluster, namespace, raftsman_cluster) raftsman_node_ready
+          ) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"
       - alert: RaftsmanPartitionsOffline
-        expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        expr: max by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader: they can be neither written nor read"
       - alert: RaftsmanTooFewInSync
-        expr: sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
+        expr: sum by (job, cluster, namespace, raftsman_cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all fail"
       - alert: RaftsmanUnderReplicated
-        expr: sum(kafka_server_replicamanager_underreplicatedpartitions) > 0
+        expr: sum by (job, cluster, namespace, raftsman_cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
+      # increase() misses an election between a controller's startup and its first scrape.
+      - alert: RaftsmanUncleanLeaderElection
+        expr: >-
+          group by (job, cluster, namespace, raftsman_cluster) (
+            increase(kafka_controller_controllerstats_uncleanleaderelections_total[1h]) > 0
+            or (kafka_controller_controllerstats_uncleanleaderelections_total > 0 and time() - process_start_time_seconds < 3600)
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions"
+      - alert: RaftsmanCertificateExpiring  # lower both thresholds for short-lived certificates
+        expr: raftsman_certificate_expiry_time_seconds - time() < 14 * 86400 >= 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+      - alert: RaftsmanCertificateExpiryImminent
+        expr: raftsman_certificate_expiry_time_seconds - time() < 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has expired or expires within a day"
       - alert: RaftsmanBrokerDemoted
-        expr: label_replace(max by (broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
+        expr: label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} is demoted ({{ $labels.cause }}): other brokers lead its partitions, and it has left the ISRs that can spare it"
       - alert: RaftsmanBrokerLinkBroken
-        expr: max(raftsman_broken_broker_links) > 0
+        expr: max by (job, cluster, namespace, raftsman_cluster) (raftsman_broken_broker_links) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -67,49 +133,57 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.directory }} of {{ $labels.instance }} will be full within a day"
       - alert: RaftsmanFlushesSlow
-        expr: histogram_quantile(0.99, sum by (le, instance, directory) (rate(kafka_log_logflushstats_logflushrateandtimems_bucket[5m]))) > 500
+        expr: histogram_quantile(0.99, sum by (job, cluster, namespace, raftsman_cluster, le, instance, directory) (rate(kafka_log_logflushstats_logflushrateandtimems_bucket[5m]))) > 500
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Flushes to {{ $labels.directory }} of {{ $labels.instance }} take {{ $value }} ms"
       - alert: RaftsmanConsumerBehind
-        expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
+        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
       - alert: RaftsmanConsumerOutOfRange
-        expr: max by (consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
+        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
       - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
-        expr: max by (group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
+        expr: max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A job of group {{ $labels.group }} in {{ $labels.topic }} has been due for {{ $value | humanizeDuration }}: check the workers"
       - alert: RaftsmanQueueBacklogGrows
-        expr: sum by (group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000 and max by (group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 60
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000
+          and max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 60
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The backlog of group {{ $labels.group }} in {{ $labels.topic }} keeps growing: add workers"
       - alert: RaftsmanQueueAtLimit
-        expr: max by (group, topic) (raftsman_share_waiting_limit_reached and raftsman_share_oldest_due_age_seconds > 60) > 0
+        expr: max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_waiting_limit_reached and raftsman_share_oldest_due_age_seconds > 60) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Too many jobs of group {{ $labels.group }} in {{ $labels.topic }} wait, so due jobs are late: raftsman health shows the remedy"
       - alert: RaftsmanDeadLettersBlocked
-        expr: sum by (group, topic) (raftsman_share_pending_dead_letters) > 0
+        expr: sum by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_pending_dead_letters) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} cannot be written to the dead-letter topic: raftsman health shows the cause"
+      # increase() misses a counter that is above 0 at its first scrape, as with a new group or a new partition leader.
       - alert: RaftsmanJobsAbandoned
-        expr: sum by (group, topic) (increase(raftsman_share_abandoned_records_total[15m])) > 0
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, group, topic) (
+            increase(raftsman_share_abandoned_records_total[15m]) > 0
+            or (raftsman_share_abandoned_records_total unless raftsman_share_abandoned_records_total offset 15m)
+            and on (job, cluster, namespace, raftsman_cluster, instance) raftsman_node_ready offset 15m
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} were given up without dead letters: the broker's log has their offsets"
@@ -124,7 +198,7 @@ groups:
         annotations:
           summary: "A transaction on {{ $labels.instance }} is stuck and blocks read_committed consumers"
       - alert: RaftsmanLinkFailed
-        expr: sum by (link, topic) (raftsman_link_failed_partitions) > 0
+        expr: sum by (job, cluster, namespace, raftsman_cluster, link, topic) (raftsman_link_failed_partitions) > 0
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has stopped copying {{ $labels.topic }}: raftsman link describe shows the remedy"
@@ -135,13 +209,17 @@ groups:
         annotations:
           summary: "Link {{ $labels.link }} leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause"
       - alert: RaftsmanLinkSourceUnavailable
-        expr: max by (link) (raftsman_link_last_response_age_seconds and on (link, topic) raftsman_link_partitions{state=~"following|checking|promoting|unavailable"}) > 60
+        expr: >-
+          max by (job, cluster, namespace, raftsman_cluster, link) (raftsman_link_last_response_age_seconds
+          and on (job, cluster, namespace, raftsman_cluster, link, topic) raftsman_link_partitions{state=~"following|checking|promoting|unavailable"}) > 60
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has been unable to fetch from its source for {{ $value | humanizeDuration }}"
       - alert: RaftsmanLinkCannotWrite
-        expr: sum by (link, topic) (raftsman_link_partitions{state="unavailable"}) > 0 unless max by (link, topic) (raftsman_link_last_response_age_seconds) > 60
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, link, topic) (raftsman_link_partitions{state="unavailable"}) > 0
+          unless max by (job, cluster, namespace, raftsman_cluster, link, topic) (raftsman_link_last_response_age_seconds) > 60
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -157,7 +235,7 @@ groups:
         annotations:
           summary: "Link {{ $labels.link }} copies {{ $labels.topic }} more slowly than the source receives records"
       - alert: RaftsmanDeletionSuspended
-        expr: max by (cause) (raftsman_deletion_suspended) > 0
+        expr: max by (job, cluster, namespace, raftsman_cluster, cause) (raftsman_deletion_suspended) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -242,7 +320,7 @@ groups:
         annotations:
           summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
       - alert: RaftsmanFilesRunOut
-        expr: process_open_fds{job="raftsman"} / process_max_fds > 0.9
+        expr: process_open_fds / process_max_fds > 0.9 and raftsman_node_ready
         for: 5m
         labels: {severity: warning}
         annotations:

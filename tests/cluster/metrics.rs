@@ -1,5 +1,5 @@
 //! What `/metrics` says of two real nodes with a known backlog, and whether the dashboard and the
-//! alerts in `deploy/metrics` ask for metrics that exist.
+//! alerts in `deploy/metrics` ask for metrics that exist. The alerts' test cases are in `alerts/`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -27,7 +27,9 @@ const AGE: Duration = Duration::from_secs(3_600);
 const ACTIVE_CONTROLLERS: &str = "kafka_controller_kafkacontroller_activecontrollercount ";
 const UNDER_REPLICATED: &str = "kafka_server_replicamanager_underreplicatedpartitions ";
 /// Labels that Prometheus adds.
-const ADDED: [&str; 2] = ["job", "instance"];
+const ADDED: [&str; 5] = ["job", "cluster", "namespace", "raftsman_cluster", "instance"];
+/// The labels that identify a cluster.
+const CLUSTER_LABELS: &str = "job, cluster, namespace, raftsman_cluster";
 
 /// The labels that each metric has, by its name.
 type Series = BTreeMap<String, BTreeSet<String>>;
@@ -47,7 +49,7 @@ fn metrics_show_the_backlog_and_match_the_dashboard_and_the_alerts() {
 #[ignore = "needs Prometheus and Docker"]
 fn prometheus_accepts_the_metrics_the_alerts_and_its_settings() {
     require(&[Need::Prometheus, Need::Docker]);
-    let promtool = installed_clients().join("prometheus/debian/usr/bin/promtool").display().to_string();
+    let promtool = promtool();
     for page in pages_of_a_used_cluster() {
         // promtool wants labels in snake case. This one has the name of Kafka's tag.
         check_with(&promtool, &["check", "metrics"], &page.replace("ackType=", "ack_type="));
@@ -55,6 +57,44 @@ fn prometheus_accepts_the_metrics_the_alerts_and_its_settings() {
     check_with(&promtool, &["check", "config", &file("prometheus.yml").display().to_string()], "");
     let compose = file("../../docker-compose.yml").display().to_string();
     check_with("docker-compose", &["--file", &compose, "--profile", "metrics", "config", "--quiet"], "");
+}
+
+#[test]
+#[ignore = "needs Prometheus"]
+fn the_alerts_pass_their_test_cases() {
+    require(&[Need::Prometheus]);
+    for path in alert_test_files() {
+        check_with(&promtool(), &["test", "rules", &path.display().to_string()], "");
+    }
+}
+
+#[test]
+fn every_alert_has_a_firing_and_a_silent_test_case() {
+    let read = |path: &PathBuf| std::fs::read_to_string(path).expect("the file is there");
+    let cases: String = alert_test_files().iter().map(read).collect();
+    let alerts = read(&file("alerts.yml"));
+    let names: Vec<&str> =
+        alerts.split("- alert: ").skip(1).filter_map(|rule| rule.split_whitespace().next()).collect();
+    assert!(names.len() > 10, "{names:?}");
+    for name in names {
+        let firing = format!("alertname: {name}\n        exp_alerts:\n          - exp_labels:");
+        let silent = format!("alertname: {name}, exp_alerts: []");
+        for case in [firing, silent] {
+            assert!(cases.contains(&case), "no file in tests/cluster/alerts has the case `{case}`");
+        }
+    }
+}
+
+#[test]
+fn no_query_aggregates_across_clusters() {
+    let grouping = format!(" by ({CLUSTER_LABELS}");
+    for expression in expressions() {
+        let code = without_values(&expression);
+        let aggregations = words(&code).filter(|word| ["sum", "min", "max", "avg", "count", "topk"].contains(word));
+        // `group` is also the name of a label.
+        let expected = aggregations.count() + code.matches("group by (").count();
+        assert_eq!(code.matches(&grouping).count(), expected, "{expression} must aggregate{grouping})");
+    }
 }
 
 /// The response of each node to `/metrics`.
@@ -205,8 +245,20 @@ fn file(name: &str) -> PathBuf {
     raftsman_testkit::repository().join("deploy/metrics").join(name)
 }
 
+fn promtool() -> String {
+    installed_clients().join("prometheus/debian/usr/bin/promtool").display().to_string()
+}
+
+fn alert_test_files() -> Vec<PathBuf> {
+    let directory = raftsman_testkit::repository().join("tests/cluster/alerts");
+    let entries = std::fs::read_dir(directory).expect("the test cases are there");
+    entries.map(|entry| entry.expect("the directory can be read").path()).collect()
+}
+
 fn series_of(pages: &[String]) -> Series {
     let mut series = Series::from([("up".to_owned(), BTreeSet::new())]);
+    // Only nodes with TLS report this metric. `security/console.rs` checks its name and label.
+    series.insert("raftsman_certificate_expiry_time_seconds".to_owned(), BTreeSet::from(["listener".to_owned()]));
     for line in pages.iter().flat_map(|page| page.lines()).filter(|line| !line.starts_with('#')) {
         let Some((sample, _)) = line.rsplit_once(' ') else { continue };
         let (name, labels) = sample.split_once('{').unwrap_or((sample, ""));
@@ -227,21 +279,35 @@ fn expressions() -> Vec<String> {
     let mut expressions: Vec<String> = queries.filter_map(|query| query.as_str()).map(str::to_owned).collect();
     assert!(expressions.len() > 20, "the dashboard has queries: {expressions:?}");
     let alerts = std::fs::read_to_string(file("alerts.yml")).expect("the alerts are there");
-    let alerts: Vec<&str> = alerts.lines().filter_map(|line| line.trim().strip_prefix("expr: ")).collect();
+    let alerts: Vec<String> = alerts.split("expr: ").skip(1).map(yaml_value).collect();
     assert!(alerts.len() > 10, "{alerts:?}");
-    expressions.extend(alerts.into_iter().map(str::to_owned));
+    expressions.extend(alerts);
     expressions
+}
+
+/// The value of a rule's field at the start of `text`, including the lines that continue it.
+fn yaml_value(text: &str) -> String {
+    let mut lines = text.lines();
+    let first = lines.next().filter(|line| *line != ">-");
+    let continuation = lines.take_while(|line| line.starts_with("          "));
+    first.into_iter().chain(continuation).map(str::trim).collect::<Vec<_>>().join(" ")
+}
+
+/// Empties the quoted strings in an expression.
+fn without_values(expression: &str) -> String {
+    expression.split('"').step_by(2).collect::<Vec<_>>().join("\"\"")
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|character: char| !character.is_ascii_alphanumeric() && character != '_')
 }
 
 /// Checks that the metrics in an expression exist, with the labels that it uses.
 fn check_expression(expression: &str, series: &Series) {
-    let is_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
-    // Words in quotes are values.
-    let code: String = expression.split('"').step_by(2).collect::<Vec<_>>().join("\"\"");
-    let words: BTreeSet<&str> = code.split(|character| !is_word(character)).collect();
+    let code = without_values(expression);
     let is_metric =
         |word: &&str| *word == "up" || ["kafka_", "raftsman_", "process_"].iter().any(|p| word.starts_with(p));
-    let metrics: Vec<&str> = words.iter().copied().filter(is_metric).collect();
+    let metrics: Vec<&str> = words(&code).filter(is_metric).filter(|word| !ADDED.contains(word)).collect();
     assert!(!metrics.is_empty(), "{expression} has no metric");
     let mut known: BTreeSet<&str> = ADDED.into();
     for metric in metrics {
@@ -249,8 +315,10 @@ fn check_expression(expression: &str, series: &Series) {
         known.extend(labels.iter().map(String::as_str));
     }
     let selected = code
-        .split(['{', ','])
+        .split('{')
         .skip(1)
+        .filter_map(|part| part.split_once('}'))
+        .flat_map(|(matchers, _)| matchers.split(','))
         .filter_map(|part| part.split_once('='))
         .map(|(label, _)| label.trim_matches([' ', '!']));
     let grouped =

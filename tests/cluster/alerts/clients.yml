@@ -1,0 +1,118 @@
+# Consumer lag, transactions and budgets.
+rule_files: [../../../deploy/metrics/alerts.yml]
+tests:
+  - name: a group stays behind
+    interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 900x5}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="b", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 600x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanConsumerBehind, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanConsumerBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
+            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders"}
+
+  - name: an offset is out of range
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_consumergroup_offset_out_of_range{namespace="a", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 1x5}
+      - {series: 'raftsman_consumergroup_offset_out_of_range{namespace="b", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 1 stale}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RaftsmanConsumerOutOfRange, exp_alerts: []}
+      - eval_time: 2m
+        alertname: RaftsmanConsumerOutOfRange
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
+            exp_annotations: {summary: "The offset of group billing in orders is out of range, so it may have missed records: see raftsman groups describe"}
+
+  - name: a transaction outlasts the longest timeout
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_transactions_oldest_seconds{namespace="a", instance="kafka-0"}', values: 840+60x5}
+      - {series: 'raftsman_transactions_oldest_seconds{namespace="b", instance="kafka-0"}', values: 900x5}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RaftsmanTransactionHangs, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RaftsmanTransactionHangs
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "A transaction on kafka-0 is stuck and blocks read_committed consumers"}
+
+  - name: a budget for client state fills, and a full cache is normal
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_memory_budget_used_bytes{namespace="a", instance="kafka-0", budget="groups"}', values: 80x5}
+      - {series: 'raftsman_memory_budget_used_bytes{namespace="b", instance="kafka-0", budget="groups"}', values: 75x5}
+      - {series: 'raftsman_memory_budget_bytes{namespace="a", instance="kafka-0", budget="groups"}', values: 100x5}
+      - {series: 'raftsman_memory_budget_bytes{namespace="b", instance="kafka-0", budget="groups"}', values: 100x5}
+      - {series: 'raftsman_memory_budget_used_bytes{namespace="a", instance="kafka-0", budget="recent_batches"}', values: 100x5}
+      - {series: 'raftsman_memory_budget_bytes{namespace="a", instance="kafka-0", budget="recent_batches"}', values: 100x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanClientBudgetFills, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanClientBudgetFills
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0, budget: groups}
+            exp_annotations: {summary: "The groups budget of kafka-0 is 80% full: raftsman health names the client"}
+
+  - name: a budget rejects requests for a while
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_memory_budget_rejections_total{namespace="a", instance="kafka-0", budget="offsets"}', values: 0x4 7x10}
+      - {series: 'raftsman_memory_budget_rejections_total{namespace="b", instance="kafka-0", budget="offsets"}', values: 7x15}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanClientBudgetRejects, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanClientBudgetRejects
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: a, instance: kafka-0, budget: offsets}
+            exp_annotations: {summary: "kafka-0 rejects new offsets: raftsman health names the client and the setting"}
+      - {eval_time: 11m, alertname: RaftsmanClientBudgetRejects, exp_alerts: []}
+
+  - name: established producers are evicted, and elsewhere only new ones
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_established_producers_evicted_total{namespace="a", instance="kafka-0"}', values: 0x4 1}
+      - {series: 'raftsman_established_producers_evicted_total{namespace="b", instance="kafka-0"}', values: 0x5}
+      - {series: 'raftsman_producer_ids_evicted_total{namespace="b", instance="kafka-0"}', values: 0+100x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanEstablishedProducersEvicted, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanEstablishedProducersEvicted
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "kafka-0 evicts established producers, whose retries can be written twice: raise producer.ids.max.bytes"}
+
+  - name: the partition budget fills
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_partition_budget_used_bytes{namespace="a", instance="kafka-0"}', values: 80x5}
+      - {series: 'raftsman_partition_budget_used_bytes{namespace="b", instance="kafka-0"}', values: 75x5}
+      - {series: 'raftsman_partition_budget_bytes{namespace="a", instance="kafka-0"}', values: 100x5}
+      - {series: 'raftsman_partition_budget_bytes{namespace="b", instance="kafka-0"}', values: 100x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanPartitionBudgetFills, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanPartitionBudgetFills
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "The partition budget of kafka-0 is 80% full: delete topics, or raise partitions.max.bytes"}
+
+  - name: file descriptors run out
+    interval: 1m
+    input_series:
+      - {series: 'process_open_fds{namespace="a", instance="kafka-0"}', values: 95x5}
+      - {series: 'process_open_fds{namespace="b", instance="kafka-0"}', values: 90x5}
+      - {series: 'process_max_fds{namespace="a", instance="kafka-0"}', values: 100x5}
+      - {series: 'process_max_fds{namespace="b", instance="kafka-0"}', values: 100x5}
+      - {series: 'raftsman_node_ready{namespace="a", instance="kafka-0"}', values: 1x5}
+      - {series: 'raftsman_node_ready{namespace="b", instance="kafka-0"}', values: 1x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftsmanFilesRunOut, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RaftsmanFilesRunOut
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "kafka-0 is close to its file descriptor limit"}
