@@ -13,6 +13,7 @@ use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
 use super::failover_close::CloseSubscription;
+use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
 use super::registry::{APIS, Api, Call, reject_version};
 use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
@@ -32,6 +33,7 @@ struct ClientConnection {
     peer: Arc<Peer>,
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     produced: Arc<ProduceHistory>,
+    last_fetch: Arc<LastFetch>,
     share: Arc<ShareConnection>,
     is_closed: Arc<AtomicBool>,
     quotas: ConnectionQuotas,
@@ -67,6 +69,7 @@ impl Dispatcher for Registry {
             peer: peer.clone(),
             software: Arc::default(),
             produced: Arc::default(),
+            last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),
             quotas: ConnectionQuotas::new(
@@ -110,6 +113,7 @@ impl ClientConnection {
             peer: self.peer.clone(),
             software: self.software.clone(),
             produced: self.produced.clone(),
+            last_fetch: self.last_fetch.clone(),
             share: self.share.clone(),
             is_closed: self.is_closed.clone(),
             state: self.state.clone(),

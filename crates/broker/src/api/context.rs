@@ -10,7 +10,7 @@ use raftsman_types::Caller;
 use super::blocked_offsets::BlockedOffsets;
 use super::data_path::DataPath;
 use super::failover_close::FailoverClose;
-use super::fetch_sessions::FetchSessions;
+use super::fetch_sessions::{FetchSessions, LastFetch};
 use super::produce_queue::ProduceHistory;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
@@ -34,6 +34,7 @@ pub struct Context<S = BrokerState> {
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     /// The state shared by the connection's produce requests.
     pub produced: Arc<ProduceHistory>,
+    pub last_fetch: Arc<LastFetch>,
     /// The connection's share sessions.
     pub share: Arc<ShareConnection>,
     /// Whether the client has closed the connection.

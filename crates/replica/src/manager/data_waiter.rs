@@ -12,7 +12,8 @@ use crate::requests::waiters::ChangedPartitions;
 #[derive(Default)]
 pub struct DataWaiter {
     changed: Arc<ChangedPartitions>,
-    watched: HashMap<u32, Arc<Partition>>,
+    /// The references are weak, so that an idle client does not keep the files of a deleted replica open.
+    watched: HashMap<u32, Weak<Partition>, foldhash::fast::RandomState>,
 }
 
 /// A handle that wakes a [`DataWaiter`] and marks one partition as changed, although no records were committed. For
@@ -38,14 +39,14 @@ impl DataWaiter {
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition, number: u32) {
         let found = replicas.partition(at);
         if let (Some(watched), Some(found)) = (self.watched.get(&number), &found)
-            && Arc::ptr_eq(watched, found)
+            && std::ptr::eq(watched.as_ptr(), Arc::as_ptr(found))
         {
             return;
         }
         self.forget(number);
         if let Some(found) = found {
             found.add_reader(number, &self.changed);
-            self.watched.insert(number, found);
+            self.watched.insert(number, Arc::downgrade(&found));
         }
     }
 
@@ -54,7 +55,7 @@ impl DataWaiter {
     }
 
     pub fn forget(&mut self, number: u32) {
-        if let Some(partition) = self.watched.remove(&number) {
+        if let Some(partition) = self.watched.remove(&number).and_then(|watched| watched.upgrade()) {
             partition.remove_reader(number, &self.changed);
         }
     }
@@ -74,8 +75,10 @@ impl DataWaiter {
 
 impl Drop for DataWaiter {
     fn drop(&mut self) {
-        for (number, partition) in &self.watched {
-            partition.remove_reader(*number, &self.changed);
+        for (number, watched) in &self.watched {
+            if let Some(partition) = watched.upgrade() {
+                partition.remove_reader(*number, &self.changed);
+            }
         }
     }
 }

@@ -237,8 +237,9 @@ impl Partition {
                     assert!(to >= state.high_watermark, "high watermark fell from {} to {to}", state.high_watermark);
                     state.high_watermark = to;
                     state.log.on_high_watermark_updated(to);
-                    self.commits.lock().complete_committed(to);
+                    // A fetch that follows an acknowledgement must already find the partition marked as changed.
                     state.readers.wake();
+                    self.commits.lock().complete_committed(to);
                     for (key, send_stream) in &leader.subscribers {
                         send_stream.on_watermark_moved(key.subscription);
                     }

@@ -1,19 +1,24 @@
 //! Fetch sessions (KIP-227). A client lists all its partitions in the first request. Later requests and responses
 //! contain only the partitions that have changed.
 
+mod last_fetch;
 mod partitions;
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use raftsman_metadata::Acls;
 use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_replica::DataWaiter;
-use raftsman_types::{ErrorCode, Principal};
+use raftsman_types::{ErrorCode, Principal, StateBudget};
 
+pub use self::last_fetch::LastFetch;
+use self::last_fetch::Validity;
 use self::partitions::TOPIC_IDS_FROM;
-pub(super) use self::partitions::{PartitionNumber, Partitions, TopicKey};
+pub(super) use self::partitions::{PartitionNumber, Partitions, SentOffsets, TopicKey};
+use crate::api::Context;
 
 /// The session epochs of full fetch requests: `FIRST` creates a session, and `NONE` fetches without a session.
 const FIRST: i32 = 0;
@@ -37,6 +42,8 @@ const MAX_NAME_BYTES: usize = 249;
 pub struct FetchSessions {
     capacity: usize,
     all: Mutex<AllSessions>,
+    /// The memory of every connection's [`LastFetch`].
+    last_fetches: Arc<StateBudget>,
 }
 
 #[derive(Default)]
@@ -67,11 +74,21 @@ struct CachedSession {
 pub(super) struct Session {
     pub partitions: Partitions,
     pub waiter: DataWaiter,
+    /// Whether a partition is watched before it is read, so that it can be skipped until it changes.
+    pub watches: bool,
     /// The ACLs that were in effect during the session's previous request.
     acls: Option<Acls>,
 }
 
 impl Session {
+    /// Queues the partitions that have changed since they were read.
+    #[inline]
+    pub fn make_changed_due(&mut self) {
+        for number in self.waiter.take_changed() {
+            self.partitions.make_due(number);
+        }
+    }
+
     /// Marks all partitions to be read again if the ACLs have changed, because permissions are checked only when a
     /// partition is read.
     pub fn use_acls(&mut self, acls: &Acls) {
@@ -94,8 +111,10 @@ enum Kind {
 /// A fetch in progress. If it is dropped before [`close`](Fetch::close), its session is removed.
 pub(super) struct Fetch<'a> {
     sessions: &'a FetchSessions,
-    principal: &'a Principal,
+    ctx: &'a Context,
     kind: Kind,
+    /// Set if the connection may keep this fetch as its [`LastFetch`].
+    validity: Option<Validity>,
     /// The session id, or 0 without a session.
     id: i32,
     pub session: Session,
@@ -103,9 +122,13 @@ pub(super) struct Fetch<'a> {
 
 impl FetchSessions {
     /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`) and about `bytes`.
+    /// The connections without a session may use half as much again.
     pub fn new(capacity: usize, bytes: usize) -> FetchSessions {
         let max_partitions = MAX_PARTITIONS.min(bytes / PARTITION_BYTES);
-        FetchSessions { capacity, all: Mutex::new(AllSessions { max_partitions, ..AllSessions::default() }) }
+        let all = Mutex::new(AllSessions { max_partitions, ..AllSessions::default() });
+        let last_fetches = Arc::new(StateBudget::default());
+        last_fetches.set_limit(max_partitions * PARTITION_BYTES / 2);
+        FetchSessions { capacity, all, last_fetches }
     }
 
     /// Starts a fetch. A full fetch uses the partitions in the request, and an incremental fetch uses those of its
@@ -117,10 +140,12 @@ impl FetchSessions {
     #[inline]
     pub(super) fn begin<'a>(
         &'a self,
-        principal: &'a Principal,
+        ctx: &'a Context,
         request: &mut FetchRequest,
         version: i16,
     ) -> Result<Fetch<'a>, ErrorCode> {
+        let principal = &ctx.caller.principal;
+        let fetch = |kind, id, session, validity| Fetch { sessions: self, ctx, kind, validity, id, session };
         let topics = std::mem::take(&mut request.topics);
         let id = request.session_id;
         let epoch = request.session_epoch;
@@ -132,6 +157,10 @@ impl FetchSessions {
                     all.remove(id);
                 }
             }
+            if epoch == NONE && is_cacheable {
+                let (session, validity) = LastFetch::resume(ctx, request, topics, version);
+                return Ok(fetch(Kind::Sessionless, 0, session, Some(validity)));
+            }
             let partitions = Partitions::new(topics, version);
             let is_first = epoch == FIRST
                 && is_cacheable
@@ -139,8 +168,7 @@ impl FetchSessions {
                 && self.all.lock().make_space(self.capacity, partitions.len(), Instant::now());
             let kind =
                 if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sessionless };
-            let session = Session { partitions, ..Session::default() };
-            return Ok(Fetch { sessions: self, principal, kind, id: 0, session });
+            return Ok(fetch(kind, 0, Session { partitions, watches: is_first, ..Session::default() }, None));
         }
         if !is_cacheable {
             return Err(ErrorCode::FetchSessionIdNotFound);
@@ -150,7 +178,7 @@ impl FetchSessions {
         for number in session.partitions.update(topics, forgotten, version) {
             session.waiter.forget(number);
         }
-        Ok(Fetch { sessions: self, principal, kind: Kind::Next, id, session })
+        Ok(fetch(Kind::Next, id, session, None))
     }
 
     fn take(&self, principal: &Principal, id: i32, epoch: i32, has_topic_ids: bool) -> Result<Session, ErrorCode> {
@@ -265,11 +293,19 @@ impl Fetch<'_> {
     }
 
     /// Stores the session in the cache for the client's next request. Returns the session id for the response.
+    #[inline]
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {
-            Kind::Sessionless => 0,
-            Kind::First { has_topic_ids } => self.sessions.add(self.principal.clone(), session, has_topic_ids),
+            Kind::Sessionless => {
+                if let Some(validity) = self.validity.take() {
+                    self.ctx.last_fetch.keep(session, validity, &self.sessions.last_fetches);
+                }
+                0
+            }
+            Kind::First { has_topic_ids } => {
+                self.sessions.add(self.ctx.caller.principal.clone(), session, has_topic_ids)
+            }
             Kind::Next if session.partitions.len() == 0 => 0,
             Kind::Next => {
                 let id = std::mem::take(&mut self.id);

@@ -23,10 +23,19 @@ pub(crate) enum TopicKey {
 pub(crate) struct SessionPartition {
     pub topic: TopicKey,
     pub partition: FetchPartition,
-    /// The high watermark and log start offset last sent to the client, or `None` before the first response and after
-    /// an error.
-    sent_offsets: Option<(Offset, Offset)>,
+    /// `None` before the first response and after an error.
+    pub sent_offsets: Option<SentOffsets>,
     is_due: bool,
+    /// The value of `Partitions::repetitions` in the last request that listed this partition.
+    repetition: u64,
+}
+
+/// The offsets of a partition that were last sent to the client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SentOffsets {
+    pub high_watermark: Offset,
+    pub last_stable_offset: Offset,
+    pub log_start_offset: Offset,
 }
 
 /// The partitions of a fetch request or session. A fetch reads only the partitions that are *due*: those that may have
@@ -39,7 +48,11 @@ pub(crate) struct Partitions {
     due: VecDeque<PartitionNumber>,
     /// Maps a topic and partition index to its slot in `wanted`, for incremental fetches. Empty until `index` is
     /// called.
-    numbers: HashMap<(TopicKey, i32), PartitionNumber>,
+    numbers: HashMap<(TopicKey, i32), PartitionNumber, foldhash::fast::RandomState>,
+    /// The partitions of the last full fetch, in the order of its request.
+    listed: Vec<PartitionNumber>,
+    /// The number of calls of [`repeat`](Self::repeat).
+    repetitions: u64,
 }
 
 impl Partitions {
@@ -52,7 +65,54 @@ impl Partitions {
         for (topic, partition) in each(topics, version) {
             partitions.add(topic, partition);
         }
+        partitions.listed.extend(0..count as PartitionNumber);
         partitions
+    }
+
+    /// Applies a full fetch request that lists the same partitions as the previous one, in any order. Those that are
+    /// due or have changed are queued in the new order. Returns false if the request has other partitions or
+    /// duplicates, and `self` must then be dropped.
+    #[inline]
+    pub fn repeat(&mut self, topics: &[FetchTopic], version: i16) -> bool {
+        let count: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+        if count == self.len() && self.numbers.is_empty() {
+            self.index();
+        }
+        if count != self.len() {
+            return false;
+        }
+        self.repetitions += 1;
+        self.listed.clear();
+        self.due.clear();
+        for topic in topics {
+            let mut lookup = (key(topic.topic.clone(), TopicId(topic.topic_id), version), 0);
+            for partition in &topic.partitions {
+                lookup.1 = partition.partition;
+                let Some(&number) = self.numbers.get(&lookup) else { return false };
+                let Some(wanted) = &mut self.wanted[number as usize] else { return false };
+                if std::mem::replace(&mut wanted.repetition, self.repetitions) == self.repetitions {
+                    return false;
+                }
+                if wanted.is_due || wanted.sent_offsets.is_none() || wanted.partition != *partition {
+                    wanted.partition.clone_from(partition);
+                    wanted.is_due = true;
+                    self.due.push_back(number);
+                }
+                self.listed.push(number);
+            }
+        }
+        true
+    }
+
+    /// Returns the partitions of a full fetch, in the order of its request.
+    #[inline]
+    pub fn listed(&self) -> &[PartitionNumber] {
+        &self.listed
+    }
+
+    #[inline]
+    pub fn due_count(&self) -> usize {
+        self.due.len()
     }
 
     /// Builds the lookup index that [`update`](Self::update) needs, and removes duplicate partitions.
@@ -110,7 +170,7 @@ impl Partitions {
 
     #[inline]
     fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> PartitionNumber {
-        let wanted = Some(SessionPartition { topic, partition, sent_offsets: None, is_due: false });
+        let wanted = Some(SessionPartition { topic, partition, sent_offsets: None, is_due: false, repetition: 0 });
         let number = match self.free.pop() {
             Some(number) => {
                 self.wanted[number as usize] = wanted;
@@ -184,7 +244,11 @@ impl Partitions {
     #[inline]
     pub fn record_sent(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
-        let sent_offsets = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));
+        let sent_offsets = result.as_ref().ok().map(|fetched| SentOffsets {
+            high_watermark: fetched.high_watermark,
+            last_stable_offset: fetched.last_stable_offset,
+            log_start_offset: fetched.log_start_offset,
+        });
         let is_known = sent_offsets.is_some() && wanted.sent_offsets == sent_offsets;
         wanted.sent_offsets = sent_offsets;
         !is_known || result.as_ref().is_ok_and(|fetched| fetched.bytes() > 0 || fetched.diverging.is_some())

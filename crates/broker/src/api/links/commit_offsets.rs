@@ -74,6 +74,7 @@ pub async fn handle(
         peer: ctx.peer.clone(),
         software: ctx.software.clone(),
         produced: ctx.produced.clone(),
+        last_fetch: ctx.last_fetch.clone(),
         share: ctx.share.clone(),
         is_closed: ctx.is_closed.clone(),
         quotas: CallerQuotas::default(),

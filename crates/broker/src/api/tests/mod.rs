@@ -22,6 +22,7 @@ mod produce_transactions;
 mod quotas;
 mod read_committed;
 mod rejections;
+mod repeated_fetches;
 mod schema_validation;
 mod share_groups;
 mod sole;

@@ -21,6 +21,11 @@ use crate::api::fetch_sessions::{Fetch, Partitions};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context, HandlerResponse};
 
+#[cfg(test)]
+thread_local! {
+    pub(crate) static PARTITIONS_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 pub async fn handle(
     ctx: &Context,
     mut request: FetchRequest,
@@ -36,7 +41,7 @@ pub async fn handle(
     let rack = std::mem::take(&mut request.rack_id);
     let space = ctx.quotas.remaining_fetch_quota();
     let params = FetchParameters::new(ctx, &request, &rack, version, space.unwrap_or(0));
-    let mut fetch = match ctx.state.fetch_sessions.begin(&ctx.caller.principal, &mut request, version) {
+    let mut fetch = match ctx.state.fetch_sessions.begin(ctx, &mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
     };
@@ -46,9 +51,8 @@ pub async fn handle(
     if ctx.authorizer().is_enforcing() {
         fetch.session.use_acls(&ctx.state.metadata.load().acls);
     }
-    let is_kept = fetch.is_kept();
     let mut memory = ctx.state.responses.reservation();
-    let mut responses = reading::read(ctx, &mut fetch.session, params, is_kept, &mut memory).await;
+    let mut responses = reading::read(ctx, &mut fetch.session, params, &mut memory).await;
     if let Some(format) = down_conversion::format_of(version) {
         convert(ctx, &fetch.session.partitions, &mut responses, params, format).await;
     }
@@ -65,7 +69,7 @@ pub async fn handle(
         }
     }
     await_metadata(ctx, responses.values().filter_map(|response| response.result.as_ref().err().copied())).await;
-    Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, version).into() })
+    Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, params).into() })
 }
 
 /// Builds the response to a throttled fetch. The response has no partitions (KIP-219), and the session's next request
@@ -84,7 +88,8 @@ async fn convert(
     format: LegacyFormat,
 ) {
     let mut space = params.max_bytes;
-    for (number, PartitionRead { at, result, .. }) in responses {
+    for number in partitions.listed() {
+        let Some(PartitionRead { at, result, .. }) = responses.get_mut(number) else { continue };
         let (Some(at), Some(wanted), Ok(fetched)) = (*at, partitions.get(*number), &mut *result) else { continue };
         let params = down_conversion::Conversion {
             format,

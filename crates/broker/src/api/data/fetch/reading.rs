@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -89,7 +89,7 @@ pub(super) struct PartitionRead {
     is_full: bool,
 }
 
-pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
+pub(super) type PartitionReads = HashMap<PartitionNumber, PartitionRead, foldhash::fast::RandomState>;
 
 /// The result of one pass, in which the fetch reads each partition that may have new data.
 #[derive(Default)]
@@ -105,32 +105,26 @@ struct Pass {
     lacks_memory: bool,
 }
 
-/// Reads the partitions that may have new data, until there is enough for a response or the deadline passes. `is_kept`
-/// means that the fetch session outlives this request, so the session's next request can skip unchanged partitions.
+/// Reads the partitions that may have new data, until there is enough for a response or the deadline passes.
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
     params: FetchParameters<'_>,
-    is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
-    // A fetch that has to wait for records watches its partitions for changes (`watches`). Watching has a cost, and
-    // most fetches never wait. So a fetch without a session starts watching only after its first read of the
-    // partitions.
+    // An incremental fetch may stop long before it has read all due partitions.
+    let capacity = if params.is_incremental { 0 } else { session.partitions.due_count() };
     let mut reader = Reader {
         ctx,
         params,
         delays: DueReader::new(),
-        watches: is_kept,
         memory,
-        responses: PartitionReads::new(),
+        responses: PartitionReads::with_capacity_and_hasher(capacity, Default::default()),
         pass: Pass::default(),
         pinned_parts: 0,
     };
     loop {
-        for number in session.waiter.take_changed() {
-            session.partitions.make_due(number);
-        }
+        session.make_changed_due();
         reader.read_due(session).await;
         let pass = &reader.pass;
         reader.memory.keep(pass.bytes);
@@ -147,10 +141,10 @@ pub(super) async fn read(
         if is_enough || holds_up_others || is_complete || now >= params.deadline {
             return reader.responses;
         }
-        if !reader.watches {
-            // Start watching the partitions, and read them again before waiting. Records that were committed between
-            // the last read and the start of the watch would cause no wakeup.
-            reader.watches = true;
+        if !session.watches {
+            // Watching has a cost, so a single fetch begins with it only if it has to wait. It then reads again, because
+            // records that were committed before the start of the watch cause no wakeup.
+            session.watches = true;
             continue;
         }
         // If this wait reaches the deadline, the loop reads once more and then responds.
@@ -165,7 +159,6 @@ struct Reader<'a> {
     ctx: &'a Context,
     params: FetchParameters<'a>,
     delays: DueReader,
-    watches: bool,
     memory: &'a mut Reservation,
     responses: PartitionReads,
     pass: Pass,
@@ -195,14 +188,15 @@ impl Reader<'_> {
             let partition = &wanted.partition;
             let resolved = resolver.resolve(&wanted.topic, partition.partition);
             if let Ok(resolved) = resolved
-                && self.watches
+                && session.watches
             {
                 session.waiter.watch(&ctx.state.replicas, resolved.at, number);
             }
             let earlier = self.responses.remove(&number);
             let response = self.read_partition(resolved, partition, earlier).await;
             let pass = &mut self.pass;
-            if !(self.watches && response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, params.isolation))) {
+            let is_finished = response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, params.isolation));
+            if !(session.watches && is_finished && response.nearest.is_none()) {
                 unfinished.push(number);
             }
             match &response.result {
@@ -232,6 +226,8 @@ impl Reader<'_> {
         earlier: Option<PartitionRead>,
     ) -> PartitionRead {
         let Reader { ctx, params, .. } = *self;
+        #[cfg(test)]
+        super::PARTITIONS_READ.set(super::PARTITIONS_READ.get() + 1);
         let at = resolved.ok().map(|resolved| resolved.at);
         let nearest = at.and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
         let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at);

@@ -3,12 +3,13 @@ use raftsman_protocol::messages::fetch::{
     AbortedTransaction, EpochEndOffset, FetchResponse, FetchTopic, FetchableTopicResponse, LeaderIdAndEpoch,
     NodeEndpoint, PartitionData,
 };
+use raftsman_replica::Isolation;
 use raftsman_types::ErrorCode;
 
-use super::reading::{PartitionRead, PartitionReads};
+use super::reading::{FetchParameters, PartitionRead, PartitionReads};
 use crate::api::Context;
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::fetch_sessions::{Fetch, TopicKey};
+use crate::api::fetch_sessions::{Fetch, SentOffsets, TopicKey};
 
 /// The first versions whose responses carry the current leader (KIP-595) and its endpoint (KIP-951).
 const LEADER_HINTS_FROM: i16 = 12;
@@ -19,8 +20,8 @@ const ENDPOINTS_FROM: i16 = 16;
 pub(super) fn build_response(
     ctx: &Context,
     mut fetch: Fetch<'_>,
-    replies: PartitionReads,
-    version: i16,
+    mut replies: PartitionReads,
+    FetchParameters { version, isolation, .. }: FetchParameters<'_>,
 ) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
@@ -33,13 +34,26 @@ pub(super) fn build_response(
             matches!(result, Some(Ok(fetched)) if fetched.bytes() > 0)
         });
     }
+    let numbers = if is_incremental {
+        let mut read = Vec::from_iter(replies.keys().copied());
+        read.sort_unstable();
+        read
+    } else {
+        partitions.listed().to_vec()
+    };
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
     // Most fetches have only one topic, so preallocate the first topic's list for all partitions of the response.
-    let mut capacity = replies.len();
-    for (number, response) in replies {
-        let is_new = partitions.record_sent(number, &response.result) || response.nearest.is_some();
+    let mut capacity = numbers.len();
+    for number in numbers {
+        let reply = replies.remove(&number);
+        let is_new =
+            reply.as_ref().is_some_and(|it| partitions.record_sent(number, &it.result) || it.nearest.is_some());
         let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
-        let data = partition_data(wanted.partition.partition, response, &mut hints);
+        let data = match (reply, wanted.sent_offsets) {
+            (Some(reply), _) => partition_data(wanted.partition.partition, reply, &mut hints),
+            (None, Some(offsets)) => unchanged(wanted.partition.partition, offsets, isolation),
+            (None, None) => continue,
+        };
         match responses.last_mut() {
             Some(last) if is_of(last, &wanted.topic) => last.partitions.push(data),
             _ => responses.push(of(&wanted.topic, data, std::mem::replace(&mut capacity, 1))),
@@ -71,6 +85,21 @@ fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
         last_stable_offset: -1,
         log_start_offset: -1,
         // The record set is empty rather than null, because some clients treat null as a malformed response.
+        records: Some(Records::default()),
+        ..Default::default()
+    }
+}
+
+/// The entry of a partition that has not changed since `offsets` were sent, and was at its end then.
+#[inline]
+fn unchanged(partition_index: i32, offsets: SentOffsets, isolation: Isolation) -> PartitionData {
+    PartitionData {
+        partition_index,
+        high_watermark: offsets.high_watermark,
+        last_stable_offset: offsets.last_stable_offset,
+        log_start_offset: offsets.log_start_offset,
+        aborted_transactions: (isolation == Isolation::ReadCommitted).then(Vec::new),
+        preferred_read_replica: -1,
         records: Some(Records::default()),
         ..Default::default()
     }
