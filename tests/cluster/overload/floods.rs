@@ -25,6 +25,8 @@ pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
 /// A node with 256 MiB has space for at least this many topics of that size.
 const TOPICS: usize = 110;
+/// An otherwise idle node with 256 MiB keeps at least this many producers in each partition of one topic.
+const MIN_ESTABLISHED_PRODUCERS: usize = 3_500;
 const CONNECTIONS: usize = 16;
 const IN_FLIGHT: usize = 8;
 const MAX_ATTEMPTS: usize = 600;
@@ -105,10 +107,10 @@ fn name(kind: &str, number: usize) -> Str {
     Str::copy_from(&format!("{kind}-{number:036}"))
 }
 
-/// A request that writes a producer's first batch to every partition of a topic.
-fn first_batches(topic: Str, producer: usize) -> ProduceRequest {
+/// A request that writes one batch of a producer to every partition of a topic.
+fn batches(topic: Str, producer: usize, sequence: i32) -> ProduceRequest {
     let id = ProducerId(1_000_000_000 + producer as i64);
-    let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), 0);
+    let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), sequence);
     let batch = batch.append(-1, None, Some(b"x"), &[]).build(0, LeaderEpoch::NONE);
     let data = (0..PARTITIONS).map(|index| PartitionProduceData { index, records: Some(batch.clone().into()) });
     let topic = TopicProduceData { name: topic, partition_data: data.collect(), ..Default::default() };
@@ -116,10 +118,26 @@ fn first_batches(topic: Str, producer: usize) -> ProduceRequest {
 }
 
 pub fn producer_ids(broker: &Broker) {
-    let request = |number| first_batches(TOPIC.into(), number);
+    let request = |number| batches(TOPIC.into(), number, 0);
     let send = |numbers| send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
     let outcomes = tenfold(32, send, |_| broker.metric("raftsman_producer_ids_evicted_total ") > 0);
     assert_eq!(Vec::from_iter(outcomes.into_keys()), [0], "producers are evicted, never rejected");
+    assert_within(broker, "producer_ids");
+}
+
+/// Fills the free part of the pool with producers that are past their first batch. The later floods take it back.
+pub fn established_producers(broker: &Broker) {
+    const FIRST: usize = 1_000_000;
+    const STEP: usize = 128;
+    let request = |number| batches(TOPIC.into(), number, 1);
+    let mut sent = 0;
+    while broker.metric("raftsman_established_producers_evicted_total ") == 0 {
+        let numbers = FIRST + sent..FIRST + sent + STEP;
+        let outcomes = send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
+        assert_eq!(outcomes, Outcomes::from([(0, STEP)]));
+        sent += STEP;
+    }
+    assert!(sent >= MIN_ESTABLISHED_PRODUCERS, "evictions began after {sent} producers");
     assert_within(broker, "producer_ids");
 }
 
@@ -183,7 +201,7 @@ pub fn partitions(broker: &Broker) {
 
 /// Writes to every partition of the first topics that [`partitions`] has created, which makes their replicas larger.
 pub fn records(broker: &Broker) {
-    let request = |number| first_batches(name("topic", number), 0);
+    let request = |number| batches(name("topic", number), 0, 0);
     let outcomes = send(broker, 7, 0..TOPICS, request, |response| {
         let mut codes = response.responses[0].partition_responses.iter().map(|partition| partition.error_code);
         codes.find(|code| *code != 0).unwrap_or(0)

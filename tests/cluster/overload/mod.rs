@@ -40,6 +40,7 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
     // because their commits create groups too.
     for (step, deleted, overload) in [
         ("producer IDs", 0..0, floods::producer_ids as fn(&Broker)),
+        ("established producers", 0..0, floods::established_producers),
         ("partitions", 0..0, floods::partitions),
         ("records", 0..0, floods::records),
         ("transactional IDs", 0..25, floods::transactional_ids),

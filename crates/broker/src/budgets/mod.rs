@@ -17,7 +17,7 @@ use raftsman_settings::{Setting, node};
 use raftsman_types::{Caller, ErrorCode, Principal};
 
 use crate::coordinator::RequestContext;
-use pool::Partitions;
+use pool::PoolState;
 pub(crate) use pool::follow_usage;
 pub use top_clients::ClientName;
 use top_clients::TopClients;
@@ -35,7 +35,7 @@ pub struct ClientBudgets {
     producer_activity: Mutex<Activity>,
     coordinator_activity: [Mutex<Activity>; Budget::ALL.len()],
     partition_activity: Mutex<Activity>,
-    partitions: Mutex<Partitions>,
+    pool: Mutex<PoolState>,
 }
 
 #[derive(Debug, Default)]
@@ -160,8 +160,9 @@ impl ClientBudgets {
                 client: activity.clients.top(used.min(limit)).cloned(),
             }
         };
-        let (names, memory) = (("producer_ids", node::PRODUCER_IDS_MAX_BYTES), &self.producers.memory);
-        let producers = status(names, memory.used(), memory.limit(), &self.producer_activity);
+        let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
+        let limit = self.producers.memory.limit();
+        let producers = status(names, self.producers.used_bytes(), limit, &self.producer_activity);
         let mut all =
             vec![BudgetStatus { is_exceeded: is_recent(self.producers.established_evicted_at()), ..producers }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {

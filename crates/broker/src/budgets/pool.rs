@@ -1,6 +1,6 @@
 //! Divides a broker's memory. Partitions and the coordinators' state share one pool, so a default budget rejects a
 //! request only if the pool is full. The buffers for requests and responses shrink as the pool fills, because that
-//! slows clients down but rejects nothing.
+//! slows clients down but rejects nothing. Established producers borrow the free part of the pool.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,11 +18,15 @@ use crate::config::MemoryBudgets;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct Partitions {
+pub(super) struct PoolState {
     /// The memory of all partitions, including those of deleted topics.
-    used: usize,
+    partition_bytes: usize,
     /// The budget that the controller was last given.
-    reported: usize,
+    reported_partition_budget: usize,
+    /// Whether the metadata has arrived. Until then, `partition_bytes` is too low.
+    has_metadata: bool,
+    /// Whether `producer.ids.max.bytes` is set, which keeps producers from borrowing.
+    is_producer_limit_given: bool,
 }
 
 impl ClientBudgets {
@@ -32,24 +36,38 @@ impl ClientBudgets {
             let given = image.broker_setting(config.node_id, setting).or_else(|| setting.value_in(&config.raw));
             given.and_then(|bytes| usize::try_from(bytes).ok())
         };
-        let mut partitions = self.partitions.lock();
-        partitions.used = image.partition_bytes(config.node_id) as usize;
-        self.producers.memory.set_limit(given(node::PRODUCER_IDS_MAX_BYTES).unwrap_or(config.memory.client_state()));
+        let mut pool = self.pool.lock();
+        pool.partition_bytes = image.partition_bytes(config.node_id) as usize;
+        pool.has_metadata = image.has_node(config.node_id);
+        let producer_limit = given(node::PRODUCER_IDS_MAX_BYTES);
+        pool.is_producer_limit_given = producer_limit.is_some();
+        self.producers.memory.set_limit(producer_limit.unwrap_or(config.memory.client_state()));
         for budget in Budget::ALL {
             self.coordinators.set_limit(budget, given(name_and_setting(budget).1));
         }
-        self.resize_pool(config, &partitions);
+        self.resize_pool(config, &pool);
     }
 
-    fn resize_pool(&self, config: &BrokerConfig, partitions: &Partitions) {
+    fn resize_pool(&self, config: &BrokerConfig, pool: &PoolState) {
         let size = config.memory.state_pool();
-        self.coordinators.set_pool(size, self.producer_claim(config) + partitions.used.max(size / 64));
+        self.coordinators.set_pool(size, self.producer_claim(config) + pool.partition_bytes.max(size / 64));
+        self.producers.set_borrowable(self.borrowable(config, pool));
     }
 
-    /// Producers keep their whole default budget, because a flood of groups must not evict them.
+    /// The part of the pool that established producers may use beyond their budget.
+    fn borrowable(&self, config: &BrokerConfig, pool: &PoolState) -> usize {
+        if config.memory.limit.is_none() || pool.is_producer_limit_given {
+            return 0;
+        }
+        let size = config.memory.state_pool();
+        let for_partitions = if pool.has_metadata { pool.partition_bytes } else { size / 2 };
+        size.saturating_sub(self.producers.memory.limit() + for_partitions + self.coordinators.claimed())
+    }
+
+    /// Producers keep their whole default budget, because a flood of groups must not evict them. They have no claim
+    /// to borrowed memory, because a flood of producers must not block other clients.
     fn producer_claim(&self, config: &BrokerConfig) -> usize {
-        let memory = &self.producers.memory;
-        memory.used().max(memory.limit().min(config.memory.client_state()))
+        self.producers.used_bytes().max(self.producers.memory.limit().min(config.memory.client_state()))
     }
 
     /// The limits that the controller has to enforce for this broker.
@@ -61,18 +79,19 @@ impl ClientBudgets {
         let floor = self.coordinators.floor();
         let taken = self.producer_claim(config) + self.coordinators.claimed();
         let left = config.memory.state_pool().saturating_sub(taken).max(floor);
-        let mut partitions = self.partitions.lock();
+        let mut pool = self.pool.lock();
         // Each change becomes a metadata record, so small ones are not reported.
-        if left.abs_diff(partitions.reported) >= floor / 2 {
-            partitions.reported = left;
+        if left.abs_diff(pool.reported_partition_budget) >= floor / 2 {
+            pool.reported_partition_budget = left;
         }
-        NodeLimits { partition_bytes: Some(partitions.reported as u64), ..config.limits }
+        NodeLimits { partition_bytes: Some(pool.reported_partition_budget as u64), ..config.limits }
     }
 
     /// The present budgets for requests and for responses. One that `server.properties` sets does not shrink.
     pub fn buffer_limits(&self, config: &BrokerConfig) -> (usize, usize) {
         let coordinators: usize = Budget::ALL.into_iter().map(|budget| self.coordinators.used(budget)).sum();
-        let state = self.partitions.lock().used + self.producers.memory.used() + coordinators;
+        let producers = self.producers.used_bytes() + self.producers.borrowed_bytes();
+        let state = self.pool.lock().partition_bytes + producers + coordinators;
         let left = MemoryBudgets::within(config.memory.limit.map(|limit| {
             let excess = state.saturating_sub(limit / 16);
             limit.saturating_sub(excess)
@@ -91,7 +110,7 @@ impl ClientBudgets {
 pub(crate) async fn follow_usage(state: Arc<BrokerState>, threads: Arc<NetworkThreads>) {
     let (config, budgets) = (&*state.config, &state.config.budgets);
     loop {
-        budgets.resize_pool(config, &budgets.partitions.lock());
+        budgets.resize_pool(config, &budgets.pool.lock());
         let (requests, responses) = budgets.buffer_limits(config);
         threads.set_request_limit(requests);
         state.responses.set_limit(responses);
@@ -112,7 +131,7 @@ mod tests {
         config.raw.extend(settings.iter().map(|(key, value)| ((*key).into(), (*value).into())));
         config.limits.partition_bytes = Some(77 << 20);
         let mut image = MetadataImage::default();
-        image.partition_counts.live = partitions * 512;
+        image.partition_counts.live = partitions * 1024;
         let budgets = &config.budgets;
         budgets.configure(&config, &image);
         let mut charge = budgets.coordinators.charge(Budget::Offsets);
@@ -128,6 +147,21 @@ mod tests {
         assert_eq!(limits(&[], 80, 0), [20, 20, 36, 24]);
         assert_eq!(limits(&[], 0, 80), [98, 20, 36, 24]);
         assert_eq!(limits(&[], 300, 0), [1, 1, 16, 8]);
+    }
+
+    #[test]
+    fn producers_borrow_only_what_is_known_to_be_free() {
+        let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
+        config.budgets.configure(&config, &MetadataImage::default());
+        let borrowable = |partitions: usize, has_metadata, is_producer_limit_given| {
+            let partition_bytes = partitions * MIB;
+            let pool = PoolState { partition_bytes, has_metadata, is_producer_limit_given, ..PoolState::default() };
+            config.budgets.borrowable(&config, &pool) / MIB
+        };
+        assert_eq!(borrowable(0, true, false), 98);
+        assert_eq!(borrowable(80, true, false), 18);
+        assert_eq!(borrowable(0, false, false), 42);
+        assert_eq!(borrowable(0, true, true), 0);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use raftsman_net::NetworkMetrics;
 use super::page::{Label, Page};
 use super::table::{
     ESTABLISHED_PRODUCERS_EVICTED, FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_REJECTIONS,
-    MEMORY_BUDGET_USED, MEMORY_LIMIT, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
+    MEMORY_BUDGET_USED, MEMORY_LIMIT, PRODUCER_IDS_BORROWED, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
 };
 use crate::memory::{PROXY_REQUESTS, RESPONSES};
 
@@ -41,6 +41,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text(budget.name)], budget.rejections);
     }
     page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text("partitions")], broker.config.budgets.partition_rejections());
+    page.value(&PRODUCER_IDS_BORROWED, broker.config.budgets.producers.borrowed_bytes());
     page.value(&PRODUCER_IDS_EVICTED, broker.config.budgets.producers.evicted.get());
     page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.config.budgets.producers.evicted_established.get());
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());

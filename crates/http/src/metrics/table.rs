@@ -86,6 +86,8 @@ metrics! {
             "Used part of a memory budget.";
         MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
             "Requests rejected because they did not fit a budget for client state.";
+        PRODUCER_IDS_BORROWED = Gauge "raftsman_producer_ids_borrowed_bytes" []
+            "Free memory of the pool that established producers use in addition to their budget.";
         PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
             "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
         ESTABLISHED_PRODUCERS_EVICTED = Counter "raftsman_established_producers_evicted_total" []

@@ -2,6 +2,7 @@
 //!
 //! Producers are evicted rather than rejected, because a follower and a restarting broker have to accept whatever the
 //! log contains. New and established producers have separate allowances, so that neither kind can displace the other.
+//! Established producers can also borrow memory that the broker does not need otherwise, which is outside the budget.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,6 +14,8 @@ use super::state::ProducerState;
 
 /// The average memory for one producer in one log, including the free slots of the hash table.
 pub const PRODUCER_BYTES: usize = 200;
+/// The same for a producer that has all its recent batches, as those that borrow memory usually do.
+pub const ESTABLISHED_PRODUCER_BYTES: usize = 256;
 
 /// The producers that a log may keep even if the budget is exhausted.
 const MIN_KEPT: ProducerCounts = ProducerCounts { new: 4, established: 8 };
@@ -46,6 +49,8 @@ pub struct ProducerBudget {
     /// The evicted producers that were established.
     pub evicted_established: Counter,
     established_evicted_at: Mutex<Option<Instant>>,
+    /// How many established producers fit into the memory that they may borrow.
+    max_borrowers: AtomicUsize,
     new: AtomicUsize,
     established: AtomicUsize,
     logs_with_producers: AtomicUsize,
@@ -66,15 +71,30 @@ impl ProducerBudget {
         *self.established_evicted_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Sets the memory that established producers may use beyond the budget. Those that no longer fit count against the
+    /// budget again.
+    pub fn set_borrowable(&self, bytes: usize) {
+        self.max_borrowers.store(bytes / ESTABLISHED_PRODUCER_BYTES, Ordering::Relaxed);
+    }
+
+    pub fn borrowed_bytes(&self) -> usize {
+        self.borrowers() * ESTABLISHED_PRODUCER_BYTES
+    }
+
+    /// The used part of the budget, which excludes borrowed memory.
+    pub fn used_bytes(&self) -> usize {
+        self.memory.used().saturating_sub(self.borrowers() * PRODUCER_BYTES)
+    }
+
     /// Whether it is time to apply [`ProducerBudget::fair_limits`] to all logs.
     pub fn is_nearly_full(&self) -> bool {
-        self.memory.used() > self.memory.limit() / 16 * 15
+        self.used_bytes() > self.memory.limit() / 16 * 15
     }
 
     /// Returns the highest limits per log with which `logs` use at most 7/8 of the budget. Only the logs with the most
     /// producers lose any.
     pub fn fair_limits(&self, logs: &[ProducerCounts]) -> ProducerCounts {
-        let allowed = self.counts().allowances(self.capacity() / 8 * 7);
+        let allowed = self.allowances(self.capacity() / 8 * 7);
         let new = fair_limit(logs.iter().map(|log| log.new).collect(), allowed.new);
         let established = fair_limit(logs.iter().map(|log| log.established).collect(), allowed.established);
         ProducerCounts { new: new.max(MIN_KEPT.new), established: established.max(MIN_KEPT.established) }
@@ -84,13 +104,27 @@ impl ProducerBudget {
     /// keep more than theirs until the fair limits are applied.
     fn overflow_limits(&self) -> ProducerCounts {
         let counts = self.counts();
-        let allowed = counts.allowances(self.capacity());
+        let allowed = self.allowances(self.capacity());
         let logs = self.logs_with_producers.load(Ordering::Relaxed).max(self.opening_logs.load(Ordering::Relaxed));
         let share = |count, allowed: usize| if count > allowed { allowed / logs.max(1) / 2 } else { usize::MAX };
         ProducerCounts {
             new: share(counts.new, allowed.new).max(MIN_KEPT.new),
             established: share(counts.established, allowed.established).max(MIN_KEPT.established),
         }
+    }
+
+    /// Divides `capacity` between the producers that count against the budget, and adds those in borrowed memory.
+    fn allowances(&self, capacity: usize) -> ProducerCounts {
+        let (counts, borrowers) = (self.counts(), self.borrowers());
+        let within_budget = ProducerCounts { established: counts.established.saturating_sub(borrowers), ..counts };
+        let allowed = within_budget.allowances(capacity);
+        ProducerCounts { established: allowed.established + borrowers, ..allowed }
+    }
+
+    /// The established producers in borrowed memory. Borrowing begins once they fill half of the budget.
+    fn borrowers(&self) -> usize {
+        let excess = self.established.load(Ordering::Relaxed).saturating_sub(self.capacity() / 2);
+        excess.min(self.max_borrowers.load(Ordering::Relaxed))
     }
 
     fn capacity(&self) -> usize {
@@ -133,7 +167,7 @@ impl ProducerCharge {
     pub(crate) fn update(&mut self, producers: &mut ProducerState) {
         let has_grown = producers.len() * PRODUCER_BYTES > self.memory.bytes();
         self.set(producers.counts(), producers.len());
-        if !has_grown || self.budget.memory.used() <= self.budget.memory.limit() {
+        if !has_grown || self.budget.used_bytes() <= self.budget.memory.limit() {
             return;
         }
         let limits = self.budget.overflow_limits();

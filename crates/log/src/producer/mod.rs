@@ -11,7 +11,7 @@ mod unreplicated;
 
 pub use active::ActiveProducer;
 pub(crate) use budget::ProducerCharge;
-pub use budget::{PRODUCER_BYTES, ProducerBudget, ProducerCounts};
+pub use budget::{ESTABLISHED_PRODUCER_BYTES, PRODUCER_BYTES, ProducerBudget, ProducerCounts};
 pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
 pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot, without_trailer};

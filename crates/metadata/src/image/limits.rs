@@ -28,9 +28,9 @@ pub struct Footprint {
 
 impl Footprint {
     const TOPIC_BYTES: u64 = 3 << 10;
-    const PARTITION_BYTES: u64 = 2 << 10;
-    /// An empty replica takes about half of this, and one with recent writes about half as much again.
-    pub const REPLICA_BYTES: u64 = 6 << 10;
+    const PARTITION_BYTES: u64 = 1 << 10;
+    /// For a replica that has records. Its producers and its buffered batches have budgets of their own.
+    pub const REPLICA_BYTES: u64 = 4 << 10;
 
     pub fn bytes(self) -> u64 {
         self.topics as u64 * Self::TOPIC_BYTES

@@ -389,7 +389,7 @@ impl Leader {
         self.min_insync_replicas = view.min_insync_replicas;
         self.elr.clone_from(&view.elr);
         self.unclean_election = view.unclean_election;
-        let mut before = std::mem::take(&mut self.replicas);
+        let mut before = std::mem::replace(&mut self.replicas, Vec::with_capacity(view.replicas.len()));
         for updated in &view.replicas {
             let known = before.iter().position(|p| p.broker == updated.broker).map(|i| before.swap_remove(i));
             let mut progress =

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use raftsman_log::{LogConfig, PRODUCER_BYTES, ProducerBudget};
+use raftsman_log::{ESTABLISHED_PRODUCER_BYTES, LogConfig, PRODUCER_BYTES, ProducerBudget};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::rig::{NOW, Rig, producer_batch};
@@ -16,6 +16,9 @@ const CAPACITY: usize = 96;
 const QUIET: i64 = 0;
 /// The ids of busy producers are above those of the floods, so that only their second batch protects them.
 const BUSY: i64 = 1_000_000;
+/// The number of busy producers that fit into the budget, and a number that fits only with borrowed memory.
+const FEW: usize = 12;
+const MANY: usize = 50;
 
 #[derive(Debug, Clone)]
 enum Step {
@@ -26,9 +29,10 @@ enum Step {
     Failover,
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step(busy: usize) -> impl Strategy<Value = Step> {
+    let producers = BUSY..BUSY + busy as i64;
     prop_oneof![
-        6 => (0..PARTITIONS, BUSY..BUSY + 12).prop_map(|(partition, producer)| Step::Write { partition, producer }),
+        6 => (0..PARTITIONS, producers).prop_map(|(partition, producer)| Step::Write { partition, producer }),
         3 => (0..PARTITIONS, 1..120usize).prop_map(|(partition, producers)| Step::Flood { partition, producers }),
         1 => (0..2usize).prop_map(|broker| Step::Housekeeping { broker }),
         1 => (0..2usize, any::<bool>()).prop_map(|(broker, is_clean)| Step::Restart { broker, is_clean }),
@@ -73,7 +77,8 @@ impl Broker {
     fn check_memory(&self) {
         let producers: usize = self.logs.iter().map(|rig| rig.log.producer_count()).sum();
         assert_eq!(self.budget.memory.used(), producers * PRODUCER_BYTES);
-        assert!(producers <= 2 * CAPACITY, "{producers} producers");
+        let borrowers = self.budget.borrowed_bytes() / ESTABLISHED_PRODUCER_BYTES;
+        assert!(producers <= 2 * CAPACITY + borrowers, "{producers} producers");
     }
 }
 
@@ -84,8 +89,11 @@ fn write([leader, follower]: &mut [Broker; 2], partition: usize, producer: i64, 
     (sequence, appended.first_offset)
 }
 
-fn run(steps: Vec<Step>) {
+fn run(borrowable_producers: usize, steps: Vec<Step>) {
     let mut brokers = [Broker::new(), Broker::new()];
+    for broker in &brokers {
+        broker.budget.set_borrowable(borrowable_producers * ESTABLISHED_PRODUCER_BYTES);
+    }
     let mut last_batches: BTreeMap<(usize, i64), (i32, Offset)> = BTreeMap::new();
     let mut short_lived = QUIET + 1..;
     for partition in 0..PARTITIONS {
@@ -134,6 +142,24 @@ fn evictions_of_established_producers_are_reported_separately() {
     }
 }
 
+#[test]
+fn established_producers_return_borrowed_memory_when_it_is_needed() {
+    let mut broker = Broker::new();
+    broker.budget.set_borrowable(1_000 * ESTABLISHED_PRODUCER_BYTES);
+    for rig in &mut broker.logs {
+        for (producer, sequence) in (0..MANY as i64).flat_map(|producer| [(producer, 0), (producer, 1)]) {
+            rig.append(producer_batch(producer, 0, sequence, 1), 0);
+        }
+    }
+    assert_eq!(broker.budget.used_bytes(), CAPACITY / 2 * PRODUCER_BYTES);
+    assert_eq!(broker.budget.evicted.get(), 0);
+    broker.budget.set_borrowable(10 * ESTABLISHED_PRODUCER_BYTES);
+    assert!(broker.budget.is_nearly_full());
+    broker.housekeeping();
+    let kept: usize = broker.logs.iter().map(|rig| rig.log.producer_count()).sum();
+    assert_eq!(kept, (CAPACITY / 8 * 7 + 10) / PARTITIONS * PARTITIONS);
+}
+
 /// A flood adds a producer with three batches every 10 s. Long-lived producers start before it and during it. Each
 /// writes every 10 minutes, and a retry of its last batch must be recognized at any time.
 #[test]
@@ -168,7 +194,19 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 24, ..ProptestConfig::default() })]
 
     #[test]
-    fn long_lived_producers_survive_floods(steps in prop::collection::vec(step(), 1..60)) {
-        run(steps);
+    fn long_lived_producers_survive_floods(steps in prop::collection::vec(step(FEW), 1..60)) {
+        run(0, steps);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 4, ..ProptestConfig::default() })]
+
+    #[test]
+    #[ignore = "slow"]
+    fn more_long_lived_producers_than_the_budget_holds_survive_floods(
+        steps in prop::collection::vec(step(MANY), 200..250),
+    ) {
+        run(PARTITIONS * MANY, steps);
     }
 }
