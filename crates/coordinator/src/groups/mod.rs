@@ -45,6 +45,7 @@ use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
 pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
 pub use share::NewSharePartitions;
+use share::WatchedGroups;
 pub use state::consumer::{Change, ConsumerGroup, Current};
 pub use state::share::{ShareChange, ShareGroup, ShareMember};
 pub use state::streams::{Change as StreamsChange, Role, StreamsGroup, Task, Tasks};
@@ -69,6 +70,7 @@ pub struct Groups {
     streams: HashMap<Str, SoftState>,
     /// For each share group with a [`Call::InitializeSharePartitions`] in flight, the time at which the call times out.
     share_initializations: HashMap<Str, MonotonicTime>,
+    share_groups: WatchedGroups,
 }
 
 type EventContext<'a> = runtime::EventContext<'a, Groups>;
@@ -93,6 +95,8 @@ pub enum Timer {
     Expiry,
     /// Retries a group's cleanup after a topic deletion, because the log rejected the cleanup's records.
     DeletedTopics,
+    /// Stores the start offsets of partitions that were added to a queue's topics.
+    AddedPartitions,
 }
 
 /// Requests that groups send to other nodes.
@@ -162,6 +166,7 @@ impl Machine for Groups {
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),
             Input::Timer(group_id, Timer::Member(id, wait)) => self.on_member_timer(ctx, &group_id, &id, wait),
             Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &group_id),
+            Input::Timer(group_id, Timer::AddedPartitions) => self.start_added_partitions(ctx, &group_id),
             Input::Timer(group_id, timer) => self.on_classic_timer(ctx, &group_id, &timer),
             Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, topics),
             Input::TopicsChanged(image) => self.on_topics_changed(ctx, image),
@@ -200,6 +205,7 @@ impl Machine for Groups {
             Record::Share { group, change: ShareChange::Subscription(member, None) } => {
                 self.member_timers.forget(deadlines, MemberOf(group, member));
             }
+            Record::Share { group, change: ShareChange::Topics(Some(_)) } => self.share_groups.insert(group),
             Record::Streams { group, change: StreamsChange::Member(member, None) } => {
                 self.member_timers.forget(deadlines, MemberOf(group, member));
             }
@@ -210,6 +216,7 @@ impl Machine for Groups {
                 self.orphaned.remove(group);
                 self.streams.remove(group);
                 self.share_initializations.remove(group);
+                self.share_groups.remove(group);
             }
             _ => {}
         }
@@ -268,6 +275,7 @@ impl Groups {
             self.start_consumer_timers(ctx, id, group);
         } else if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
             self.start_share_timers(ctx, id, group);
+            self.share_groups.insert(id);
         } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
             self.start_streams_timers(ctx, id, group);
         } else if let Some(metadata) = &stored.metadata {
@@ -286,6 +294,7 @@ impl Groups {
                 self.load_group(ctx, id, stored);
             }
         }
+        self.share_groups.schedule(ctx, image);
     }
 
     fn on_member_timer(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
@@ -308,7 +317,7 @@ impl Groups {
             Timer::Sync => group.on_sync_timeout(ctx),
             Timer::Session(member_id) => group.on_session_timeout(ctx, member_id),
             Timer::Pending(member_id) => group.on_pending_timeout(ctx, member_id),
-            Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics => {}
+            Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics | Timer::AddedPartitions => {}
         }
         self.settle_classic(ctx, group_id);
     }

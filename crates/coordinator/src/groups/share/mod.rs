@@ -6,8 +6,9 @@
 //! heartbeat. The delivery state of individual records is tracked by the partition leaders
 //! ([`share_partition`](crate::share_partition)).
 //!
-//! Reading order: `state::share`, `heartbeat`, `assign`, `topics`, `serve`.
+//! Reading order: `state::share`, `heartbeat`, `assign`, `topics`, `added_partitions`, `serve`.
 
+mod added_partitions;
 mod assign;
 mod describe;
 mod heartbeat;
@@ -16,6 +17,7 @@ mod serve;
 mod tests;
 mod topics;
 
+pub(super) use added_partitions::WatchedGroups;
 pub(super) use describe::rejected_share_description;
 pub(super) use serve::{rejected_share_heartbeat, share_group};
 pub use topics::NewSharePartitions;

@@ -24,7 +24,7 @@ use crate::groups::state::share::{ShareChange, ShareGroup};
 use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 
 /// The timeout after which a group retries the initialization of its partitions.
-const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Newly created partitions, which a share group reads from the beginning regardless of `share.auto.offset.reset`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +56,11 @@ impl Draft<'_> {
         let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
         self.note(existing, StartPosition::AsConfigured, &[]);
+    }
+
+    /// Records the added partitions of topics that the group already reads.
+    pub fn note_grown_topics(&mut self, topics: &[&TopicImage]) {
+        self.note(topics.iter().copied(), StartPosition::FirstOffset, &[]);
     }
 
     /// Adds and removes topics at an administrator's request.
@@ -107,7 +112,7 @@ fn partitions_from(topic: &TopicImage, first: usize) -> TopicPartitionsInfo {
 
 impl ShareGroup {
     /// The new partitions whose start offsets the share coordinator has not yet confirmed as stored.
-    fn initializing(&self) -> impl Iterator<Item = (Uuid, i32)> {
+    pub(super) fn initializing(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.topics.iter().flat_map(|value| &value.initializing_topics);
         topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)))
     }
