@@ -17,7 +17,7 @@ use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression, Record, RecordBatch, RecordHeader};
 use raftsman_replica::{FetchError, FetchRead, Isolation};
 use raftsman_settings::{group, node, topic};
-use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
+use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::Driver;
 use super::reading::batches;
@@ -36,6 +36,9 @@ const PORTION_BYTES: usize = 1 << 20;
 /// The assumed size of a record, used to limit the bytes read when only a few original records are needed.
 /// Underestimating is harmless, because a read always returns at least one batch.
 const READ_BYTES_PER_RECORD: usize = 16 * 1024;
+
+/// The cause that is reported for the dead letters of an earlier leader, until a write has succeeded or failed.
+pub(super) const NOT_RESUMED: &str = "the partition leader has not resumed writing them yet";
 
 /// The offset of a rejected or undeliverable record, and the record itself unless it is deleted or corrupt.
 type Original = (Offset, Option<Record>);
@@ -88,19 +91,14 @@ impl DeadLetterTopics {
         let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).unwrap_or_default();
         let name = name.as_str();
         let copies_records = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE) == Some(true);
-        self.check_name(name).map_err(DeadLetterError::Permanent)?;
+        self.check(&image, name).map_err(DeadLetterError::Permanent)?;
         if image.topic_by_name(name).is_none() {
             self.create(group, name).await?;
         }
         let image = self.peers.image();
+        self.check(&image, name).map_err(DeadLetterError::Permanent)?;
         let topic = image.topic_by_name(name);
         let topic = topic.ok_or_else(|| DeadLetterError::Retriable(format!("{name} is not known yet")))?;
-        if image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) != Some(true) {
-            let reason = format!(
-                "{name} is not a dead-letter topic. Run: raftsman topics alter {name} -c errors.deadletterqueue.group.enable=true"
-            );
-            return Err(DeadLetterError::Permanent(reason));
-        }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let partition = partition % count;
         let leader = leader_of(topic, partition)
@@ -118,11 +116,12 @@ impl DeadLetterTopics {
         })
     }
 
-    fn check_name(&self, name: &str) -> Result<(), String> {
+    /// Checks that the metadata allows dead letters in the topic `name`, or the creation of that topic.
+    pub(super) fn check(&self, image: &MetadataImage, name: &str) -> Result<(), String> {
         if name.is_empty() {
             return Err("the group has no errors.deadletterqueue.topic.name any more".to_owned());
         }
-        let dynamic = self.peers.image().broker_setting(self.node_id, node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX);
+        let dynamic = image.broker_setting(self.node_id, node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX);
         let prefix = dynamic.as_ref().unwrap_or(&self.prefix);
         if name.starts_with("__") || !name.starts_with(prefix) {
             return Err(format!(
@@ -130,17 +129,21 @@ impl DeadLetterTopics {
                  (errors.deadletterqueue.topic.name.prefix), and not with __"
             ));
         }
+        let enable = topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE;
+        if image.topic_by_name(name).is_none() {
+            let creates = image.broker_setting(self.node_id, node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE);
+            if !creates.unwrap_or(self.creates) {
+                return Err(format!("{name} does not exist. Run: raftsman topics create {name} -c {enable}=true"));
+            }
+        } else if image.topic_setting(name, enable) != Some(true) {
+            return Err(format!(
+                "{name} is not a dead-letter topic. Run: raftsman topics alter {name} -c {enable}=true"
+            ));
+        }
         Ok(())
     }
 
     async fn create(&self, group: &Str, name: &str) -> Result<(), DeadLetterError> {
-        let key = node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE;
-        if !self.peers.image().broker_setting(self.node_id, key).unwrap_or(self.creates) {
-            let reason = format!(
-                "{name} does not exist. Run: raftsman topics create {name} -c errors.deadletterqueue.group.enable=true"
-            );
-            return Err(DeadLetterError::Permanent(reason));
-        }
         let entry = |name: &'static str, value: &'static str| CreatableTopicConfig {
             name: name.into(),
             value: Some(value.into()),
@@ -187,6 +190,12 @@ impl DeadLetterTopics {
     }
 }
 
+/// The dead-letter topic of a queue. `None` if the group has none, or is not a queue in this partition.
+pub(super) fn required_topic(image: &MetadataImage, group: &str, at: TopicIdPartition) -> Option<String> {
+    let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
+    (!name.is_empty() && image.is_queue(group, image.topic(at.topic_id)?)).then_some(name)
+}
+
 fn leader_of(topic: &TopicImage, partition: i32) -> Option<BrokerId> {
     topic.partition(partition)?.leader
 }
@@ -227,7 +236,9 @@ impl Driver {
                     continue;
                 }
                 Err(DeadLetterError::Permanent(reason)) => (reason, true),
-                Err(DeadLetterError::Retriable(reason)) => (reason, pause >= BACKOFF.max),
+                Err(DeadLetterError::Retriable(reason)) => {
+                    (reason, pause >= BACKOFF.max || self.dead_letter_failure.lock().is_some())
+                }
             };
             if crate::retry_log::is_new("writing dead letters", &reason) {
                 tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
@@ -241,9 +252,7 @@ impl Driver {
     }
 
     fn must_keep_dead_letters(&self) -> bool {
-        let image = self.shared.image();
-        let name = image.group_setting(&self.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
-        name.is_some_and(|name| !name.is_empty()) && self.shared.is_queue(&self.key.group, self.at)
+        required_topic(&self.shared.image(), &self.key.group, self.at).is_some()
     }
 
     /// Writes as many dead letters as fit into one batch. Returns the outcome, and the last offset of the source

@@ -17,6 +17,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::abandoned::AbandonedRecords;
+use super::dead_letters::{NOT_RESUMED, required_topic};
 use super::offsets::{EARLIEST, LATEST, first_offset, offset_at};
 use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
@@ -165,6 +166,8 @@ impl Driver {
             }
             PreviousBackoffs::Ended => {}
         }
+        let is_resuming =
+            kept.machine().dead_letter_count() > 0 && required_topic(&shared.image(), group, at).is_some();
         let driver = Arc::new(Driver {
             shared: Arc::clone(shared),
             at,
@@ -181,7 +184,7 @@ impl Driver {
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
             may_be_reset: AtomicBool::new(false),
-            dead_letter_failure: Mutex::default(),
+            dead_letter_failure: Mutex::new(is_resuming.then(|| NOT_RESUMED.to_owned())),
         });
         // The previous leader may have left records that still have to be written to the dead-letter topic. `react`
         // starts that write and runs after every change, so apply an empty change.

@@ -1,13 +1,25 @@
-//! What `raftsman health` reports about the queues whose partitions this broker leads.
+//! What `raftsman health` reports about queues.
+//!
+//! After a restart or an election, a partition leader does not know its pending dead letters until it loads the share
+//! partition. The share coordinator therefore reports those that the metadata explains, and those that the current
+//! leader has not loaded. The leader reports all other failures.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_coordinator::share_partition::WaitingSummary;
-use raftsman_metadata::MetadataImage;
+use raftsman_coordinator::share_state::{Key, ShareState, Stored};
+use raftsman_metadata::{MetadataImage, features};
 use raftsman_settings::{TimestampType, group, topic};
+use raftsman_types::{TopicId, TopicIdPartition};
 
+use super::dead_letters::{NOT_RESUMED, required_topic};
+use super::progress::{pending_dead_letters, recipient};
 use super::{Driver, ShareService};
+use crate::coordinator::leader_of;
 
+/// How long a check waits for the share coordinator to load. It is below the request timeout of `raftsman health`.
+const MAX_LOAD_WAIT: Duration = Duration::from_secs(1);
 /// The upper bound of `share.partition.max.waiting.records`.
 const MAX_WAITING_RECORDS: i64 = 20_000;
 
@@ -20,7 +32,37 @@ pub(crate) struct Finding {
     pub message: String,
 }
 
+impl Finding {
+    fn located(mut self, image: &MetadataImage, key: &Key) -> Option<Finding> {
+        let topic = image.topic(TopicId(key.topic))?;
+        self.message = format!("group {} in {}-{}: {}", key.group, topic.name, key.partition, self.message);
+        self.topics.push(topic.name.clone());
+        Some(self)
+    }
+
+    fn of_dead_letters(count: i64, topic: String, reason: &str) -> Finding {
+        let message = format!("{count} failed records wait for the dead-letter topic: {reason}");
+        Finding { blocks_queue: true, topics: vec![topic.into()], message }
+    }
+}
+
 impl ShareService {
+    /// Waits for the states that [`findings`](Self::findings) reads. Returns a finding if they are still loading.
+    /// Without dead-letter topics, the states do not matter.
+    pub(crate) async fn wait_for_stored_states(&self) -> Option<Finding> {
+        if self.0.shared.states.wait_until_loaded(Duration::ZERO).await {
+            return None;
+        }
+        let image = self.0.shared.image();
+        let name = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
+        let has_topics = image.configs.values().any(|own| name.set_in(&**own).is_some_and(|name| !name.is_empty()));
+        if !has_topics || self.0.shared.states.wait_until_loaded(MAX_LOAD_WAIT).await {
+            return None;
+        }
+        let message = "a share coordinator is still loading, so its queues wait and their dead letters are unknown";
+        Some(Finding { blocks_queue: true, topics: Vec::new(), message: message.to_owned() })
+    }
+
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let image = self.0.shared.image();
         let mut findings = Vec::new();
@@ -28,16 +70,35 @@ impl ShareService {
             let Some(topic) = image.topic(driver.at.topic_id) else { continue };
             let has_fixed_delay =
                 image.topic_setting(&topic.name, topic::MESSAGE_TIMESTAMP_TYPE) == Some(TimestampType::LogAppendTime);
-            for mut finding in
-                failed_dead_letters(&image, &driver).into_iter().chain(self.reached_limit(&driver, has_fixed_delay))
-            {
-                let place = format!("group {} in {}-{}", driver.key.group, topic.name, driver.at.partition);
-                finding.message = format!("{place}: {}", finding.message);
-                finding.topics.push(topic.name.clone());
-                findings.push(finding);
-            }
+            let own = [self.failed_dead_letters(&image, &driver), self.reached_limit(&driver, has_fixed_delay)];
+            findings.extend(own.into_iter().filter_map(|finding| finding?.located(&image, &driver.key)));
+        }
+        for (key, stored) in self.0.shared.states.all_stored() {
+            findings.extend(self.stored_dead_letters(&image, &key, &stored));
         }
         findings
+    }
+
+    fn stored_dead_letters(&self, image: &MetadataImage, key: &Key, stored: &Stored) -> Option<Finding> {
+        let count = Some(pending_dead_letters(stored)).filter(|count| *count > 0)?;
+        let at = TopicIdPartition { topic_id: TopicId(key.topic), partition: key.partition };
+        let topic = required_topic(image, &key.group, at).filter(|_| recipient(image, at).is_some())?;
+        let reason = match self.0.shared.dead_letters.check(image, &topic) {
+            Err(reason) => reason,
+            Ok(()) if stored.leader_epoch < image.partition(at)?.leader_epoch.0 => NOT_RESUMED.to_owned(),
+            Ok(()) => return None,
+        };
+        Finding::of_dead_letters(count, topic, &reason).located(image, key)
+    }
+
+    fn failed_dead_letters(&self, image: &MetadataImage, driver: &Driver) -> Option<Finding> {
+        let reason = driver.dead_letter_failure.lock().clone()?;
+        let count = driver.view(|machine, _| machine.dead_letter_count());
+        let topic = image.group_setting(&driver.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
+        let coordinator = leader_of::<ShareState>(image, &driver.key.name()).and_then(|id| image.broker(id));
+        let is_reported = coordinator.is_some_and(|broker| features::measures_share_backlog(broker))
+            && self.0.shared.dead_letters.check(image, &topic).is_err();
+        (count > 0 && driver.is_current() && !is_reported).then(|| Finding::of_dead_letters(count, topic, &reason))
     }
 
     fn reached_limit(&self, driver: &Arc<Driver>, has_fixed_delay: bool) -> Option<Finding> {
@@ -80,12 +141,4 @@ fn remedy_for_cause(waiting: &WaitingSummary) -> String {
         }
         _ => "Most are scheduled for later. Send jobs that are due sooner to a separate topic".to_owned(),
     }
-}
-
-fn failed_dead_letters(image: &MetadataImage, driver: &Driver) -> Option<Finding> {
-    let reason = driver.dead_letter_failure.lock().clone()?;
-    let count = driver.view(|machine, _| machine.dead_letter_count());
-    let topic = image.group_setting(&driver.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
-    let message = format!("{count} failed records wait for the dead-letter topic: {reason}");
-    (count > 0 && driver.is_current()).then(|| Finding { blocks_queue: true, topics: vec![topic.into()], message })
 }

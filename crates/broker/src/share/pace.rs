@@ -2,6 +2,10 @@
 //!
 //! Clients ask for 500 records by default, and acknowledge them together. If the locks expire before that, all these
 //! jobs run again. So a worker starts with one job, and gets more as long as it finishes them well within the lock.
+//!
+//! Java's share consumer fetches from all partition leaders at a time, unless `share.acquire.mode` is `record_limit`.
+//! It buffers the responses, and runs a buffered job even if its lock has expired. A leader cannot tell whether its
+//! jobs are the first or the last in that buffer, so their locks last one job timeout for each leader.
 
 use std::time::Duration;
 
@@ -34,6 +38,11 @@ impl Pace {
         self.limit
     }
 
+    /// Whether the worker has had its current jobs for longer than `lock`.
+    pub fn is_overdue(&self, now: Instant, lock: Duration) -> bool {
+        self.running.is_some_and(|(since, _)| now - since > lock)
+    }
+
     pub fn record_delivery(&mut self, now: Instant, jobs: i64) {
         self.running = (jobs > 0).then_some((now, jobs));
     }
@@ -59,6 +68,7 @@ mod tests {
                 let jobs = pace.limit(now, LOCK);
                 pace.record_delivery(now, jobs);
                 now += Duration::from_millis(job_ms * jobs.unsigned_abs());
+                assert_eq!(pace.is_overdue(now, LOCK), job_ms == 5_000);
                 jobs
             });
             assert_eq!(limits, expected);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_coordinator::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, Key, NOT_BEGUN, Stored};
-use raftsman_metadata::features;
+use raftsman_metadata::{MetadataImage, features};
 use raftsman_protocol::messages::report_share_progress::{FinishedOffsets, ReportShareProgressRequest, ShareProgress};
 use raftsman_types::{BrokerId, ErrorCode, TopicId, TopicIdPartition};
 use rand::seq::SliceRandom;
@@ -36,11 +36,7 @@ impl ShareService {
         let mut by_leader = BTreeMap::<BrokerId, Vec<_>>::new();
         for (key, stored) in all.into_iter().filter(|(_, stored)| stored.start > NOT_BEGUN) {
             let at = TopicIdPartition { topic_id: TopicId(key.topic), partition: key.partition };
-            if let Some(leader) = image.partition(at).and_then(|partition| partition.leader)
-                && let Some(broker) = image.broker(leader)
-                && features::measures_share_backlog(broker)
-                && image.read_only_mirror(at.topic_id).is_none()
-            {
+            if let Some(leader) = recipient(&image, at) {
                 by_leader.entry(leader).or_default().push((key, stored));
             }
         }
@@ -64,6 +60,13 @@ impl ShareService {
     }
 }
 
+/// The leader that gets the reports about a partition, if any.
+pub(super) fn recipient(image: &MetadataImage, at: TopicIdPartition) -> Option<BrokerId> {
+    let leader = image.partition(at)?.leader?;
+    let is_measured = features::measures_share_backlog(image.broker(leader)?);
+    (is_measured && image.read_only_mirror(at.topic_id).is_none()).then_some(leader)
+}
+
 fn next_request(states: &mut Vec<(Key, Arc<Stored>)>) -> ReportShareProgressRequest {
     let mut partitions = Vec::new();
     let mut bytes = 0;
@@ -77,8 +80,12 @@ fn next_request(states: &mut Vec<(Key, Arc<Stored>)>) -> ReportShareProgressRequ
     ReportShareProgressRequest { partitions }
 }
 
-fn summarize(key: Key, stored: &Stored) -> ShareProgress {
+pub(super) fn pending_dead_letters(stored: &Stored) -> i64 {
     let failed = stored.batches.iter().filter(|batch| batch.state == ARCHIVING);
+    failed.map(|batch| batch.last - batch.first + 1).sum()
+}
+
+fn summarize(key: Key, stored: &Stored) -> ShareProgress {
     let finished = stored.batches.iter().filter(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED));
     let finished =
         finished.map(|batch| FinishedOffsets { start_offset: batch.first, end_offset: batch.last.saturating_add(1) });
@@ -88,7 +95,7 @@ fn summarize(key: Key, stored: &Stored) -> ShareProgress {
         partition: key.partition,
         state_epoch: stored.state_epoch,
         start_offset: stored.start,
-        pending_dead_letters: failed.map(|batch| batch.last - batch.first + 1).sum(),
+        pending_dead_letters: pending_dead_letters(stored),
         finished: finished.collect(),
     }
 }

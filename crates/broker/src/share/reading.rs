@@ -41,6 +41,8 @@ pub(crate) struct PartitionFetch<'a> {
     pub settings: &'a ShareGroupSettings,
     pub rules: DeliveryRules,
     pub request: AcquireRequest<'a>,
+    /// The duration of the acquisition locks. It can exceed the group's setting; see module `pace`.
+    pub lock: Duration,
     pub max_bytes: usize,
     /// The bytes of records already in the response. If the response is still empty, the first batch may exceed
     /// `max_bytes`.
@@ -220,7 +222,7 @@ impl Driver {
                 }
                 let (acquired, _) = self.change(|machine, now| {
                     machine.trim(reading.log_start, may_wait);
-                    machine.acquire(now, &limits, fetch.request, from, &reading.found)
+                    machine.acquire(now, &Limits { lock: fetch.lock, ..limits }, fetch.request, from, &reading.found)
                 });
                 if !acquired.is_empty() {
                     drop(turn);

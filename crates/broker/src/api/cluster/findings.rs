@@ -13,11 +13,13 @@ use crate::share::Finding;
 const MAX_LISTED: usize = 10;
 
 pub(super) async fn describe(ctx: &Context) -> Result<Vec<DescribedFinding>, CloseReason> {
+    let loading = ctx.state.share.wait_for_stored_states().await;
     let state = ctx.state.clone();
     // A replica can be locked while it writes.
     let collecting = tokio::task::spawn_blocking(move || (state.share.findings(), state.replicas.retention_holds()));
     let (mut findings, holds) =
         collecting.await.map_err(|error| CloseReason::because(format!("cannot check the partitions: {error}")))?;
+    findings.extend(loading);
     let image = ctx.state.metadata.load();
     findings.extend(
         holds.into_iter().filter_map(|(at, hold)| Some(of_hold(image.topic(at.topic_id)?, at.partition, hold))),

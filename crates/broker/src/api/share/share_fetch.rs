@@ -218,6 +218,7 @@ impl Fetch<'_> {
     /// Reads until there are records or errors to return, or the deadline has passed.
     async fn read_until(&mut self, mut deadline: Instant, quota_bytes: usize) {
         self.partitions.use_terms(self.settings, &self.ctx.state.metadata.load().acls);
+        self.warn_of_buffered_jobs();
         loop {
             self.partitions.collect_due(Instant::now());
             let (bytes, is_full) = self.read_due(quota_bytes).await;
@@ -239,8 +240,32 @@ impl Fetch<'_> {
     }
 
     fn visits_brokers_in_turn(&self) -> bool {
-        self.ctx.state.metadata.load().brokers.len() > 1
-            && self.ctx.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
+        self.ctx.state.metadata.load().brokers.len() > 1 && self.is_from_librdkafka()
+    }
+
+    fn is_from_librdkafka(&self) -> bool {
+        self.ctx.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
+    }
+
+    /// At most this many brokers send a topic's jobs to a worker without `record_limit` at the same time.
+    fn concurrent_leaders(&self, topic: TopicId) -> u32 {
+        if self.is_from_librdkafka() {
+            return 1;
+        }
+        let image = self.ctx.state.metadata.load();
+        let partitions = image.topic(topic).map_or(1, |topic| topic.partitions.len());
+        u32::try_from(partitions.min(image.brokers.len())).unwrap_or(1).max(1)
+    }
+
+    fn warn_of_buffered_jobs(&self) {
+        let group = self.group;
+        if self.partitions.pace.is_overdue(Instant::now(), self.settings.limits.lock)
+            && self.ctx.state.metadata.load().brokers.len() > 1
+            && !self.is_from_librdkafka()
+            && crate::retry_log::is_new("buffering jobs", group)
+        {
+            tracing::warn!(%group, member = %self.member, "a worker kept jobs for longer than the job timeout; it takes jobs from several brokers at a time, so jobs can wait for it while other workers are idle; set share.acquire.mode=record_limit in the worker");
+        }
     }
 
     /// Acquires records from each partition that may have new records, until the response is full. If a partition's
@@ -269,7 +294,9 @@ impl Fetch<'_> {
             self.partitions.has_read_queue |= is_queue;
             let is_paced = is_queue && request.share_acquire_mode != RECORD_LIMIT;
             let max_records = if is_paced { space.min(max_jobs - jobs) } else { space };
-            match self.read_one(at, rules, max_records, max_bytes.saturating_sub(bytes), bytes).await {
+            let leaders = if is_paced { self.concurrent_leaders(at.topic_id) } else { 1 };
+            let lock = self.settings.limits.lock * leaders;
+            match self.read_one(at, rules, lock, max_records, max_bytes.saturating_sub(bytes), bytes).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
                     is_full = batches.is_response_full;
@@ -277,7 +304,7 @@ impl Fetch<'_> {
                         bytes += batches.bytes();
                         space -= batches.count();
                         jobs += if is_paced { batches.count() } else { 0 };
-                        ctx.share.record_lock(self.settings.limits.lock);
+                        ctx.share.record_lock(lock);
                         ctx.state.replicas.count_sent(at, batches.bytes());
                         self.results.insert(at, Ok(batches));
                     } else if is_full {
@@ -298,6 +325,7 @@ impl Fetch<'_> {
         &mut self,
         at: TopicIdPartition,
         rules: DeliveryRules,
+        lock: Duration,
         max_records: i64,
         max_bytes: usize,
         response_bytes: usize,
@@ -317,8 +345,15 @@ impl Fetch<'_> {
         };
         let driver = self.ctx.state.share.partition(self.group, at, self.settings).await?;
         let quotas = &self.ctx.quotas;
-        let fetch =
-            PartitionFetch { settings: self.settings, rules, request: acquire, max_bytes, response_bytes, quotas };
+        let fetch = PartitionFetch {
+            settings: self.settings,
+            rules,
+            request: acquire,
+            lock,
+            max_bytes,
+            response_bytes,
+            quotas,
+        };
         driver.fetch(&fetch, news, self.memory).await
     }
 }

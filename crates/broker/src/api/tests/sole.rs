@@ -79,6 +79,15 @@ impl SoleBroker {
         self.publish();
     }
 
+    /// Adds a partition to `orders`, with the replicas of its first partition.
+    pub fn add_partition(&mut self) {
+        let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();
+        let added = Arc::clone(topic.partition(0).unwrap());
+        topic.partitions.insert(topic.partitions.len() as i32, added);
+        self.image.topics.insert(topic.id, Arc::new(topic));
+        self.publish();
+    }
+
     /// Registers the broker with these features.
     pub fn support(&mut self, features: &[(&str, i16, i16)]) {
         let mut registration = (**self.image.broker(BrokerId(1)).unwrap()).clone();

@@ -1,5 +1,6 @@
 //! What queue settings change for workers and operators.
 
+use raftsman_coordinator::share_partition::Limits;
 use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::describe_integrity::DescribeIntegrityRequest;
@@ -10,7 +11,7 @@ use raftsman_types::LeaderEpoch;
 use super::*;
 use crate::api::tests::read_committed::marker;
 use crate::api::tests::sole::now_ms;
-use crate::share::Backlog;
+use crate::share::{Backlog, ShareGroupSettings};
 
 const BACKOFF: &str = "share.retry.backoff.ms";
 const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
@@ -67,18 +68,50 @@ async fn workers_with_default_settings_share_a_batch_and_keep_their_connections_
     assert_eq!(sole.broker.client.lock().min_idle_timeout(), Duration::from_secs(3_600));
 }
 
+async fn announce_software(sole: &SoleBroker, name: &'static str) {
+    let software = ApiVersionsRequest {
+        client_software_name: name.into(),
+        client_software_version: "2.16.0".into(),
+        ..Default::default()
+    };
+    sole.broker.ask(&software, 3).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_worker_that_buffers_jobs_from_each_leader_gets_one_job_timeout_for_each() {
+    const JAVA: &str = "apache-kafka-java";
+    for (software, share_acquire_mode, backoff_ms, partitions, hours) in [
+        (JAVA, 0, "1", 3, 2),
+        (JAVA, 0, "1", 1, 1),
+        (JAVA, 1, "1", 3, 1),
+        (JAVA, 0, "0", 3, 1),
+        ("librdkafka", 0, "1", 3, 1),
+    ] {
+        let mut sole = leader_with(BACKOFF, backoff_ms).await;
+        sole.set_of(ConfigResource::group(GROUP), &[("share.record.lock.duration.ms", "3600000")]);
+        (1..partitions).for_each(|_| sole.add_partition());
+        sole.add_follower(&[1]);
+        sole.committed().await;
+        reset_offset(&sole, 0).await;
+        announce_software(&sole, software).await;
+        let request = ShareFetchRequest { share_acquire_mode, ..fetch_request(GROUP, "a", 0, AT.topic_id.0) };
+        assert_eq!(acquired(sole.broker.ask(&request, 2).await.unwrap()).len(), 1);
+        let state = &sole.broker.state;
+        let settings = ShareGroupSettings::of(&state.metadata.load(), &state.config.share, GROUP);
+        let driver = state.share.partition(&GROUP.into(), AT, &settings).await.unwrap();
+        let (lock, _) = driver.change(|machine, now| machine.next_wake_up(now, &Limits::DEFAULT));
+        assert_eq!(lock.unwrap().as_secs().div_ceil(3_600), hours, "{software} {share_acquire_mode} {partitions}");
+        assert_eq!(sole.broker.client.lock().min_idle_timeout(), Duration::from_hours(hours));
+    }
+}
+
 #[tokio::test]
 async fn a_broker_without_jobs_lets_a_librdkafka_worker_move_on_to_the_next_broker() {
     let mut sole = leader_with(BACKOFF, "500").await;
     sole.add_follower(&[1]);
     sole.committed().await;
     reset_offset(&sole, 3).await;
-    let software = ApiVersionsRequest {
-        client_software_name: "librdkafka".into(),
-        client_software_version: "2.16.0".into(),
-        ..Default::default()
-    };
-    sole.broker.ask(&software, 3).await.unwrap();
+    announce_software(&sole, "librdkafka").await;
     let request = ShareFetchRequest { max_wait_ms: i32::MAX, ..fetch_request(GROUP, "a", 0, AT.topic_id.0) };
     let response = tokio::time::timeout(Duration::from_secs(60), sole.broker.ask(&request, 2)).await;
     assert_eq!(acquired(response.expect("an early response").unwrap()), []);
@@ -189,6 +222,27 @@ async fn only_a_queue_waits_for_a_missing_dead_letter_topic_and_abandoned_record
         until(|| abandoned(&sole) == 2).await;
         assert_eq!(share.findings(), []);
     }
+}
+
+#[tokio::test]
+async fn pending_dead_letters_are_one_problem_also_before_a_new_leader_has_loaded_them() {
+    const PREFIX: &str = "group workers in orders-0: 1 failed records wait for the dead-letter topic: ";
+    const ENABLE: &str = "errors.deadletterqueue.group.enable";
+    let mut sole = leader_with(BACKOFF, "1").await;
+    sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "dlq.jobs")]);
+    while acquired(fetch(&sole, "a", 0).await).is_empty() {}
+    sole.elect(Some(1));
+    sole.committed().await;
+    assert_eq!(problems(&sole).await, "");
+    while acquired(fetch(&sole, "a", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "a", 1, 0, &[REJECT]).await, ErrorCode::None);
+    let missing = format!("{PREFIX}dlq.jobs does not exist. Run: raftsman topics create dlq.jobs -c {ENABLE}=true");
+    assert_eq!(problems(&sole).await, missing);
+    sole.elect(Some(1));
+    assert_eq!(problems(&sole).await, missing);
+    sole.set_of(ConfigResource::topic("dlq.jobs"), &[(ENABLE, "true")]);
+    sole.add_topic("dlq.jobs", TopicId(Uuid([6; 16])));
+    assert_eq!(problems(&sole).await, format!("{PREFIX}the partition leader has not resumed writing them yet"));
 }
 
 #[tokio::test]
