@@ -13,7 +13,7 @@ use crate::dialog::{Format, confirm, printable};
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::short::group_report::check_all_listed;
-use crate::short::groups::check_inactive;
+use crate::short::groups::{self, check_inactive};
 
 #[derive(Debug, Args)]
 pub struct Delete {
@@ -39,6 +39,8 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
     let question =
         format!("Unfinished jobs: {jobs}. Dead letters: {letters}. Delete group {name}{parts} from {servers}");
     confirm(arguments.yes, &question)?;
+    // A worker may have started while the question was open.
+    groups::find(client, name).await?.iter().try_for_each(check_inactive)?;
     // Without the group, the finished jobs of a topic that cannot be deleted would run again.
     for topic in &topics {
         let failed = |why| Failure::Message(format!("cannot delete topic {topic}, so the queue is kept: {why}"));

@@ -24,7 +24,7 @@ ShareConsumer in confluent-kafka) that subscribes to the topic, with these prope
   group.id=NAME
   share.acknowledgement.mode=explicit
   max.poll.records=1      (or as many jobs as it can finish within one job timeout)
-  share.acquire.mode=record_limit      (only in Java, which otherwise takes jobs from each broker)
+  share.acquire.mode=record_limit      (only in Java, which otherwise gets jobs and a job timeout from each broker)
 It acknowledges each job with ACCEPT, with RELEASE to retry it, or with REJECT to fail it.
 
 Examples:
