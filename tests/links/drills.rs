@@ -71,7 +71,15 @@ fn drill_and_fail_back(nodes: usize) {
 
         let (tail, before) = (format!("orders 0 {end}-{}", end + 1), copied_bytes(&new, "east"));
         assert_has(&new.run("link rewind east --dry-run"), &[&tail, "Nothing was changed"]);
-        assert_has(&new.run("link rewind east"), &[&format!("{tail} {end}"), "_schemas 0", "follows its source again"]);
+        assert_has(
+            &new.run("link rewind east"),
+            &[
+                &format!("{tail} {end}"),
+                "_schemas 0",
+                "Warning: local: The group's offsets",
+                "follows its source again",
+            ],
+        );
         assert_same(&old, &new, "orders");
         assert!(copied_bytes(&new, "east") - before < 20_000);
         assert!(is_quarantined(&standby.cluster, &format!("drill-{round}")));

@@ -127,12 +127,13 @@ fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
         r#"sasl.jaas.config=ScramLoginModule required username="${env:PATH}" password="wrong";"#,
     ];
     let printed = new.try_run(&update(&format!("{}\n{}", user.properties(), resolved_here.join("\n")))).unwrap_err();
-    assert_has(&printed, &["authentication of ${env:PATH}"]);
+    assert_has(&printed, &["authentication of <username>"]);
     assert_has(&new.try_run(&reference("${env:PATH}")).unwrap_err(), &["only to variables named LINK_"]);
     assert!(!new.run(&reference("${env:LINK_PASSWORD}")).contains("unencrypted"));
     old.write("orders", "b");
     assert_has(&new.wait_for_row("orders 0 following 2"), &["Excluded topics: private"]);
-    assert!(!destination.node(1).output().contains(password));
+    let log = destination.node(1).output();
+    assert!(!log.contains(password) && !log.contains(&std::env::var("PATH").unwrap()), "{log}");
     let data = destination.node(1).data();
     let is_on_disk =
         |text: &str| Command::new("grep").args(["-rqF", "--", text]).arg(&data).status().unwrap().success();

@@ -6,6 +6,7 @@ use crate::links::rig::{Side, assert_has};
 use crate::links::streams::share;
 
 const REMOVE_DELAY: &str = "kafka-configs --alter --topic jobs --delete-config delivery.delay.ms";
+const KEPT: &str = "Warning: local: The group's offsets are not copied from the source";
 
 /// Leaves offsets 1 and 4 waiting.
 fn consume_due_jobs(side: &Side) {
@@ -31,6 +32,7 @@ fn drill_and_promote(nodes: usize) {
     consume_due_jobs(&old);
     submit(&old, [job(0)]);
     old.run("kafka-configs --alter --group idle --add-config share.delivery.order=key");
+    old.run("kafka-configs --alter --group unstarted --add-config share.auto.offset.reset=earliest");
     new.follow(&old, "");
     new.wait_for_output("kafka-configs --describe --group idle", "share.delivery.order=key");
     new.wait_for_output(DESCRIBE, " 1 3 unknown");
@@ -43,15 +45,18 @@ fn drill_and_promote(nodes: usize) {
     configure_group(&new, "share.delivery.count.limit=2");
     new.run("kafka-configs --alter --group local --add-config share.auto.offset.reset=earliest");
     submit(&new, [job(0)]);
-    assert_eq!(share(&new, "local", 6), [0, 2, 3, 5, 6, 7]);
+    for group in ["local", "unstarted"] {
+        assert_eq!(share(&new, group, 6), [0, 2, 3, 5, 6, 7]);
+    }
     submit(&old, [job(0)]);
     configure_group(&old, "share.retry.backoff.ms=1234");
-    new.run("link rewind east");
+    assert_has(&new.run("link rewind east"), &[KEPT]);
 
-    new.promote("--topic jobs");
+    assert_has(&new.promote("--topic jobs"), &[KEPT]);
     let settings = |side: &Side| side.run("kafka-configs --describe --group workers");
     assert_eq!(settings(&new), settings(&old));
     assert_eq!([share(&new, "workers", 2), share(&new, "local", 1)], [vec![6, 7], vec![7]]);
+    assert_eq!(share(&new, "unstarted", 6), [0, 2, 3, 5, 6, 7]);
     new.run(REMOVE_DELAY);
     assert_eq!(share(&new, "workers", 2), [1, 4]);
 
@@ -72,6 +77,8 @@ fn a_queue_keeps_its_dead_letters_after_a_drill_and_its_settings_after_a_promoti
     new.wait_for_output("link describe east", "dead-letter topic is not copied");
     new.follow(&old, "");
     new.wait_for_output("queues list", "jobs jobs 0 0 1 dlq.jobs");
+    old.run("kafka-configs --alter --group unstarted --add-config share.delivery.count.limit=3");
+    new.wait_for_output("kafka-configs --describe --group unstarted", "limit=3");
 
     new.run("link failover east");
     new.run("queues redrive jobs");
@@ -85,8 +92,10 @@ fn a_queue_keeps_its_dead_letters_after_a_drill_and_its_settings_after_a_promoti
     new.wait_for_output("kafka-configs --describe --group unrelated", "limit=7");
     old.run("kafka-share-groups --delete-offsets --group jobs --topic jobs");
     old.run("kafka-configs --alter --group jobs --delete-config errors.deadletterqueue.topic.name");
+    old.run("kafka-configs --alter --group unstarted --add-config share.delivery.count.limit=4");
     new.promote("");
     assert_has(&new.run("kafka-configs --describe --group jobs"), &["dlq.jobs"]);
+    assert_has(&new.run("kafka-configs --describe --group unstarted"), &["limit=3"]);
 }
 
 #[test]

@@ -80,8 +80,10 @@ impl SettingsCopier {
             reads.remove(&moved.subject);
         }
         reads.retain(|_, it| *it != Reads::Other);
-        // A group that may run here keeps its settings, even if it later loses its offsets in the source.
-        self.copied.retain(|id, _| reads.contains_key(id));
+        // A group that may run here keeps its settings, even if it later loses its offsets in the source. A group
+        // without offsets in the source may read any writable topic.
+        let has_writable_topic = round.image.mirrors_of(round.link.id).iter().any(|(_, it)| it.state.is_writable());
+        self.copied.retain(|id, _| reads.get(id).is_some_and(|it| *it == Reads::Mirrors || !has_writable_topic));
         let mut changed = Vec::new();
         let ids = BTreeSet::from_iter(reads.keys().cloned());
         for (id, theirs) in source.group_settings(ids, notes).await? {

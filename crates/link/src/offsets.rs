@@ -21,7 +21,7 @@ use crate::error::{ClusterError, SourceError};
 use crate::round::Round;
 use crate::rules::group_progress::GroupProgress;
 use crate::rules::groups::{Evidence, Standing};
-use crate::rules::{note, reports_of};
+use crate::rules::{has_all_groups, note, reports_of};
 use crate::source::{SourceGroup, SourceOffset};
 
 /// Unchanged offsets are committed again after this time, so that they do not expire.
@@ -184,7 +184,7 @@ impl OffsetCopier {
         notes: &mut Vec<LinkNote>,
     ) -> CopiedGroups {
         let (host, mut earlier) = (&round.running.host, std::mem::take(&mut self.groups));
-        let mut copied = CopiedGroups { is_complete: true, ..CopiedGroups::default() };
+        let mut copied = CopiedGroups { is_complete: has_all_groups(notes), ..CopiedGroups::default() };
         let mut by_coordinator = BTreeMap::<BrokerId, Vec<Outgoing>>::new();
         let restarted = self.verified_restarts(round, status);
         // During a migration, an offset that only this cluster has may belong to a group that has moved.
@@ -224,6 +224,11 @@ impl OffsetCopier {
             self.restarted.remove(&TopicId(topic.topic_id));
         }
         copied
+    }
+
+    /// Whether the next copy ends a drill, and removes the offsets that the source's groups have only here.
+    pub fn removes_offsets(&self, round: &Round<'_>, status: &DescribedLink) -> bool {
+        !self.is_migrating && !self.verified_restarts(round, status).is_empty()
     }
 
     /// The restarted topics whose partitions are all known to match the source.

@@ -18,7 +18,7 @@ use crate::rules::account::{Account, Survey, excuse_own_topics, may_be_own_topic
 use crate::rules::progress::{advanced, are_ready, unchanged};
 use crate::rules::promotion::Promotions;
 use crate::rules::topics::is_aligned;
-use crate::rules::{is_omission, note, reports_of};
+use crate::rules::{has_all_groups, is_omission, note, reports_of};
 use crate::source::Source;
 
 /// The result of a round in which the source responded.
@@ -111,20 +111,23 @@ impl Synchronizer {
         if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it)) {
             return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });
         }
-        let groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
+        let mut groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
         if survey.has_offline_groups {
             notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
         }
         let promoted = promoted_offsets(round, status, &groups);
         let reads = reads_of(round, &groups);
-        let mut copied = self.offsets.copy(round, status, source.with_redrive_groups(groups), notes).await;
+        if self.offsets.removes_offsets(round, status) && has_all_groups(notes) {
+            let unstarted = source.unstarted_groups(round.image, &groups).await?;
+            groups.extend(unstarted);
+        }
+        let mut copied = self.offsets.copy(round, status, groups, notes).await;
         let late = self.late_commits.check(round, &source.selection, promoted, &mut copied, notes).await;
         if features::has_link_accounts(round.image) {
             let moved_offsets = self.offsets.changed_moves(round.link, late);
             round.send(LinkSync { moved_offsets, ..LinkSync::default() }).await?;
         }
         copied.is_complete &= self.group_settings.copy(round, source, reads, notes).await?;
-        copied.is_complete &= notes.iter().all(|it| it.kind != NoteKind::Unreachable.name());
         Ok(copied)
     }
 

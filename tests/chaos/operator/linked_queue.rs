@@ -9,6 +9,8 @@ use crate::queues::rig::{LATER_MS, configure_group, job, submit};
 
 pub const JOBS: &str = "jobs";
 const GROUP: &str = "workers";
+/// A group that has settings in the source, but has never had a worker there.
+const UNSTARTED: &str = "unstarted";
 
 #[derive(Default)]
 pub struct LinkedQueue {
@@ -39,6 +41,26 @@ impl LinkedQueue {
         configure_group(destination, "share.auto.offset.reset=earliest,share.retry.backoff.ms=7");
         submit(destination, [0; 4].map(job));
         share(destination, GROUP, 4);
+    }
+
+    /// Runs the first jobs in a group whose workers have not started in the source.
+    pub fn drill_unstarted_group(source: &Side, destination: &Side) {
+        for side in [source, destination] {
+            side.run(&format!(
+                "kafka-configs --alter --group {UNSTARTED} --add-config share.auto.offset.reset=earliest"
+            ));
+        }
+        share(destination, UNSTARTED, 1);
+    }
+
+    /// That group must start with the first job. During a migration it may have moved, so `promote` only has to warn.
+    pub fn check_unstarted_group(destination: &Side, promotion: &str, is_migrating: bool) {
+        let offsets = destination.call(async |client| client.share_offsets(UNSTARTED).await);
+        if offsets.expect("the group is readable").values().any(|it| it.start.is_some()) {
+            let is_named = promotion.contains(&format!("Warning: {UNSTARTED}:"));
+            assert!(is_migrating && is_named, "promote exited 0, but {UNSTARTED} skips jobs:\n{promotion}");
+            destination.run(&format!("kafka-share-groups --delete --group {UNSTARTED}"));
+        }
     }
 
     pub fn check(&self, destination: &Side) {

@@ -115,6 +115,7 @@ impl Migration {
             Episode::Trial => self.trial(),
             Episode::Drill => {
                 self.fail_over();
+                LinkedQueue::drill_unstarted_group(&self.source.side, &self.destination.side);
                 self.use_source();
                 self.attempt();
                 self.link("rewind");
@@ -270,8 +271,9 @@ impl Migration {
 
     /// Promotes the link, and perhaps does that again after a crash.
     fn finish(&mut self) {
-        self.destination.side.promote("");
+        let printed = self.destination.side.promote("");
         self.check(|_| true);
+        LinkedQueue::check_unstarted_group(&self.destination.side, &printed, self.is_migrating);
         if self.random.random() {
             self.destination.registry.cluster.kill_all_at_once();
             self.destination.registry.cluster.start_nodes();

@@ -257,6 +257,12 @@ fn a_promotion_after_a_deleted_mirror_skips_no_records() {
 }
 
 #[test]
+#[ignore = "long: starts two clusters for one drill"]
+fn a_promotion_after_a_drill_skips_no_jobs() {
+    migration::run(1, &[Episode::Drill]);
+}
+
+#[test]
 #[ignore = "long: waits for a dozen promotions"]
 fn every_link_workflow_ends_in_a_complete_promotion() {
     run(1, &[Operation::LinkWorkflows]);

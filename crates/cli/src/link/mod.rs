@@ -5,6 +5,7 @@
 mod arguments;
 mod create;
 pub mod describe;
+mod local_groups;
 mod rewind;
 mod source_config;
 mod transition;

@@ -1,6 +1,6 @@
 //! `promote`, `failover` and `recopy`, which start an operation and then wait for the brokers to finish it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::link_status::{
@@ -17,6 +17,7 @@ use super::arguments::{Selection, Transition};
 use super::describe::{
     DRY_RUN, find, find_checked, headline, missing_topic, number, print_topics, select_topics, status, table,
 };
+use super::local_groups::{self, has_copied_offsets};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between progress reports if they differ, and if they are the same.
@@ -39,6 +40,7 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
         for (producer, partitions) in transactions(&link, |state| !is_writable(state)) {
             say!("Note: producer {producer} has an open transaction in {}", listed(partitions, 10));
         }
+        local_groups::warn(client, &link, &has_copied_offsets).await;
         fail_on(problems(&link), &format!("the promotion of link {} would not finish. {DRY_RUN}", link.name))?;
         say!("These topics would become writable once everything is copied. {DRY_RUN}");
         return Ok(());
@@ -47,7 +49,10 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
         say!("The promotion continues if you interrupt this command. `raftsman link resume` cancels it.");
     }
     wait(client, arguments, is_writable).await?;
+    let before = link.topics;
     let link = with_problems_of(find_checked(client, &target.name, topics).await?, topics);
+    let was_writable = BTreeSet::from_iter(before.iter().filter(|it| is_writable(&it.state)).map(|it| &it.name));
+    local_groups::warn(client, &link, &|it| it.state == "promoted" && !was_writable.contains(&it.name)).await;
     print_losses(&link, |state| state == "failed-over", "was aborted");
     let mut missing = problem_notes(&link);
     let has_failed_over_topic = link.topics.iter().any(|it| it.state == "failed-over");

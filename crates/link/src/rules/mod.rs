@@ -37,6 +37,11 @@ pub fn is_omission(note: &LinkNote) -> bool {
     note.is_problem && NoteKind::from_name(&note.kind).is_some_and(|kind| is_left_out(kind, &note.subject))
 }
 
+/// Whether all of the source's group coordinators have responded in the round with these notes.
+pub fn has_all_groups(notes: &[LinkNote]) -> bool {
+    notes.iter().all(|it| it.kind != NoteKind::Unreachable.name())
+}
+
 fn is_left_out(kind: NoteKind, subject: &str) -> bool {
     match kind {
         NoteKind::NameTaken | NoteKind::Topic | NoteKind::Permission => true,

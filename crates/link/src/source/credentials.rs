@@ -17,6 +17,7 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::{SecureRandom, SystemRandom};
 
+use super::redaction::hide_values;
 use crate::error::SettingsError;
 use crate::rules::note;
 
@@ -81,7 +82,8 @@ impl CredentialSettings {
         Ok(None)
     }
 
-    /// Decrypts stored properties, and resolves their references. Reads files, and so blocks.
+    /// Decrypts stored properties, and resolves their references. The redaction hides their values in messages. Reads
+    /// files, and so blocks.
     pub(super) fn open(
         &self,
         link: &str,
@@ -95,7 +97,8 @@ impl CredentialSettings {
             }
         };
         let redaction = properties.remove(REFERENCES).map(|_| self.resolve(&mut properties)).transpose()?;
-        Ok((SourceProperties(properties), redaction.unwrap_or_default()))
+        let redaction = redaction.unwrap_or_else(|| hide_values(&properties));
+        Ok((SourceProperties(properties), redaction))
     }
 
     fn resolve(&self, properties: &mut BTreeMap<String, String>) -> Result<Redaction, SettingsError> {

@@ -1,7 +1,5 @@
 //! Reads the offsets of the source's groups.
 
-use std::collections::BTreeSet;
-
 use futures::future::join_all;
 use raftsman_client::{Connection, Lane};
 use raftsman_metadata::NoteKind;
@@ -77,25 +75,6 @@ impl Source {
             notes.push(note(NoteKind::GroupSettings, &group.id, message));
         }
         Ok(groups)
-    }
-
-    /// Adds, without offsets, each group of `raftsman queues redrive` that the source does not have yet. A rewind
-    /// then removes the offsets of a drill's redrive, which would hide dead letters.
-    pub fn with_redrive_groups(&self, mut groups: Vec<SourceGroup>) -> Vec<SourceGroup> {
-        let listed = BTreeSet::from_iter(groups.iter().map(|group| &*group.id));
-        let mut ids = Vec::from_iter(groups.iter().filter(|it| it.is_share).map(|it| format!("{}.redrive", it.id)));
-        ids.retain(|id| {
-            !listed.contains(id.as_str()) && self.selection.has_group(id) && !self.selection.excludes_group(id)
-        });
-        groups.extend(ids.into_iter().map(|id| SourceGroup {
-            id: id.into(),
-            is_share: true,
-            has_members: false,
-            offsets: Ok(Vec::new()),
-            redelivered: 0,
-            may_wait: false,
-        }));
-        groups
     }
 
     /// The selected groups of one broker, and the IDs of its excluded groups.

@@ -5,8 +5,10 @@ mod group_settings;
 mod groups;
 mod logs;
 mod properties;
+mod redaction;
 mod share_groups;
 mod survey;
+mod unstarted_groups;
 mod watch;
 
 use std::sync::Arc;
