@@ -24,7 +24,7 @@ use crate::cluster::wire;
 pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
 /// A node with 256 MiB has space for at least this many topics of that size.
-const TOPICS: usize = 110;
+const TOPICS: usize = 185;
 /// An otherwise idle node with 256 MiB keeps at least this many producers in each partition of one topic.
 const MIN_ESTABLISHED_PRODUCERS: usize = 3_500;
 const CONNECTIONS: usize = 16;
@@ -125,20 +125,32 @@ pub fn producer_ids(broker: &Broker) {
     assert_within(broker, "producer_ids");
 }
 
-/// Fills the free part of the pool with producers that are past their first batch. The later floods take it back.
+/// Adds producers that are past their first batch.
+fn add_established_producers(broker: &Broker, numbers: Range<usize>) {
+    let count = numbers.len();
+    let request = |number| batches(TOPIC.into(), 1_000_000 + number, 1);
+    let outcomes = send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
+    assert_eq!(outcomes, Outcomes::from([(0, count)]));
+}
+
 pub fn established_producers(broker: &Broker) {
-    const FIRST: usize = 1_000_000;
+    add_established_producers(broker, 0..MIN_ESTABLISHED_PRODUCERS);
+    assert_eq!(evicted_established_producers(broker), 0);
+}
+
+/// Fills the rest of the pool. The later floods take the memory back.
+pub fn too_many_established_producers(broker: &Broker) {
     const STEP: usize = 128;
-    let request = |number| batches(TOPIC.into(), number, 1);
-    let mut sent = 0;
-    while broker.metric("raftsman_established_producers_evicted_total ") == 0 {
-        let numbers = FIRST + sent..FIRST + sent + STEP;
-        let outcomes = send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
-        assert_eq!(outcomes, Outcomes::from([(0, STEP)]));
+    let mut sent = MIN_ESTABLISHED_PRODUCERS;
+    while evicted_established_producers(broker) == 0 {
+        add_established_producers(broker, sent..sent + STEP);
         sent += STEP;
     }
-    assert!(sent >= MIN_ESTABLISHED_PRODUCERS, "evictions began after {sent} producers");
     assert_within(broker, "producer_ids");
+}
+
+pub fn evicted_established_producers(broker: &Broker) -> usize {
+    broker.metric("raftsman_established_producers_evicted_total ")
 }
 
 pub fn transactional_ids(broker: &Broker) {

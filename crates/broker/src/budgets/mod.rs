@@ -163,8 +163,14 @@ impl ClientBudgets {
         let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
         let limit = self.producers.memory.limit();
         let producers = status(names, self.producers.used_bytes(), limit, &self.producer_activity);
-        let mut all =
-            vec![BudgetStatus { is_exceeded: is_recent(self.producers.established_evicted_at()), ..producers }];
+        // While producers borrow, a given `producer.ids.max.bytes` would have to replace the borrowed memory too.
+        let borrowed = self.producers.borrowed_bytes();
+        let mut all = vec![BudgetStatus {
+            used: producers.used + borrowed,
+            limit: if borrowed > 0 { limit + self.producers.borrowable_bytes() } else { limit },
+            is_exceeded: is_recent(self.producers.established_evicted_at()),
+            ..producers
+        }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {
             let (used, limit) = (self.coordinators.used(budget), self.coordinators.limit(budget));
             all.push(status(name_and_setting(budget), used, limit, activity));

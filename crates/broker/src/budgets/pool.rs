@@ -23,8 +23,6 @@ pub(super) struct PoolState {
     partition_bytes: usize,
     /// The budget that the controller was last given.
     reported_partition_budget: usize,
-    /// Whether the metadata has arrived. Until then, `partition_bytes` is too low.
-    has_metadata: bool,
     /// Whether `producer.ids.max.bytes` is set, which keeps producers from borrowing.
     is_producer_limit_given: bool,
 }
@@ -38,7 +36,6 @@ impl ClientBudgets {
         };
         let mut pool = self.pool.lock();
         pool.partition_bytes = image.partition_bytes(config.node_id) as usize;
-        pool.has_metadata = image.has_node(config.node_id);
         let producer_limit = given(node::PRODUCER_IDS_MAX_BYTES);
         pool.is_producer_limit_given = producer_limit.is_some();
         self.producers.memory.set_limit(producer_limit.unwrap_or(config.memory.client_state()));
@@ -59,9 +56,8 @@ impl ClientBudgets {
         if config.memory.limit.is_none() || pool.is_producer_limit_given {
             return 0;
         }
-        let size = config.memory.state_pool();
-        let for_partitions = if pool.has_metadata { pool.partition_bytes } else { size / 2 };
-        size.saturating_sub(self.producers.memory.limit() + for_partitions + self.coordinators.claimed())
+        let taken = self.producers.memory.limit() + pool.partition_bytes + self.coordinators.claimed();
+        config.memory.state_pool().saturating_sub(taken)
     }
 
     /// Producers keep their whole default budget, because a flood of groups must not evict them. They have no claim
@@ -150,18 +146,17 @@ mod tests {
     }
 
     #[test]
-    fn producers_borrow_only_what_is_known_to_be_free() {
+    fn producers_borrow_only_what_is_free() {
         let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
         config.budgets.configure(&config, &MetadataImage::default());
-        let borrowable = |partitions: usize, has_metadata, is_producer_limit_given| {
+        let borrowable = |partitions: usize, is_producer_limit_given| {
             let partition_bytes = partitions * MIB;
-            let pool = PoolState { partition_bytes, has_metadata, is_producer_limit_given, ..PoolState::default() };
+            let pool = PoolState { partition_bytes, is_producer_limit_given, ..PoolState::default() };
             config.budgets.borrowable(&config, &pool) / MIB
         };
-        assert_eq!(borrowable(0, true, false), 98);
-        assert_eq!(borrowable(80, true, false), 18);
-        assert_eq!(borrowable(0, false, false), 42);
-        assert_eq!(borrowable(0, true, true), 0);
+        assert_eq!(borrowable(0, false), 98);
+        assert_eq!(borrowable(80, false), 18);
+        assert_eq!(borrowable(0, true), 0);
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     let (sizes, responses) = (&broker.config.memory, &broker.responses);
     let (recent_batches, pending_appends) = broker.replicas.measure_memory();
     let (requests, _) = broker.config.budgets.buffer_limits(&broker.config);
+    let last_fetches = &broker.fetch_sessions.last_fetches;
     let mut budgets = vec![
         ("requests", requests, networks.iter().map(|network| network.request_bytes()).sum()),
         ("responses", responses.limit(), responses.used()),
@@ -22,6 +23,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         ("recent_batches", sizes.recent_batches, recent_batches),
         ("pending_appends", sizes.pending_appends, pending_appends),
         ("replication", sizes.replication, broker.replicas.extra_credit_bytes()),
+        ("sessionless_fetches", last_fetches.limit(), last_fetches.used()),
         ("http_responses", sizes.http_responses, RESPONSES.used()),
         ("proxy_requests", sizes.proxy_requests, PROXY_REQUESTS.used()),
     ];

@@ -79,7 +79,7 @@ metrics! {
             "Memory that the broker may use: the machine's, or the limit of its cgroup or process if that is lower.";
         MEMORY_BUDGET = Gauge "raftsman_memory_budget_bytes" ["budget"]
             "Size of a memory budget: `requests`, `responses`, `receive_buffers`, `pinned_pages`, \
-             `recent_batches`, `pending_appends`, `remote_cache`, \
+             `recent_batches`, `pending_appends`, `remote_cache`, `sessionless_fetches`, \
              `replication`, `http_responses`, `proxy_requests`, `producer_ids`, `transactional_ids`, `groups` or \
              `offsets`.";
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
@@ -87,7 +87,7 @@ metrics! {
         MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
             "Requests rejected because they did not fit a budget for client state.";
         PRODUCER_IDS_BORROWED = Gauge "raftsman_producer_ids_borrowed_bytes" []
-            "Free memory of the pool that established producers use in addition to their budget.";
+            "The part of the used `producer_ids` budget that established producers have borrowed from the pool.";
         PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
             "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
         ESTABLISHED_PRODUCERS_EVICTED = Counter "raftsman_established_producers_evicted_total" []

@@ -51,6 +51,9 @@ pub struct ProducerBudget {
     established_evicted_at: Mutex<Option<Instant>>,
     /// How many established producers fit into the memory that they may borrow.
     max_borrowers: AtomicUsize,
+    /// The same for appends. It follows a decrease only after the fair limits were applied, because the next log that
+    /// grows would otherwise have to return all the memory.
+    tolerated_borrowers: AtomicUsize,
     new: AtomicUsize,
     established: AtomicUsize,
     logs_with_producers: AtomicUsize,
@@ -58,8 +61,10 @@ pub struct ProducerBudget {
 }
 
 impl ProducerBudget {
-    /// Runs `open`, and meanwhile reserves a share for each of the `count` logs that it opens.
-    pub fn while_opening<T>(&self, count: usize, open: impl FnOnce() -> T) -> T {
+    /// Runs `open`, and meanwhile reserves a share for each of the `count` logs that it opens. The logs take
+    /// `bytes` of the memory that producers may borrow.
+    pub fn while_opening<T>(&self, count: usize, bytes: usize, open: impl FnOnce() -> T) -> T {
+        self.set_borrowable(self.borrowable_bytes().saturating_sub(bytes));
         self.opening_logs.fetch_add(count, Ordering::Relaxed);
         let opened = open();
         self.opening_logs.fetch_sub(count, Ordering::Relaxed);
@@ -74,16 +79,30 @@ impl ProducerBudget {
     /// Sets the memory that established producers may use beyond the budget. Those that no longer fit count against the
     /// budget again.
     pub fn set_borrowable(&self, bytes: usize) {
-        self.max_borrowers.store(bytes / ESTABLISHED_PRODUCER_BYTES, Ordering::Relaxed);
+        let borrowers = bytes / ESTABLISHED_PRODUCER_BYTES;
+        self.max_borrowers.store(borrowers, Ordering::Relaxed);
+        self.tolerated_borrowers.store(borrowers.max(self.borrowers(&self.tolerated_borrowers)), Ordering::Relaxed);
+    }
+
+    pub fn borrowable_bytes(&self) -> usize {
+        self.max_borrowers.load(Ordering::Relaxed) * ESTABLISHED_PRODUCER_BYTES
     }
 
     pub fn borrowed_bytes(&self) -> usize {
-        self.borrowers() * ESTABLISHED_PRODUCER_BYTES
+        self.borrowers(&self.max_borrowers) * ESTABLISHED_PRODUCER_BYTES
     }
 
     /// The used part of the budget, which excludes borrowed memory.
     pub fn used_bytes(&self) -> usize {
-        self.memory.used().saturating_sub(self.borrowers() * PRODUCER_BYTES)
+        self.used_without(self.borrowers(&self.max_borrowers))
+    }
+
+    fn used_without(&self, borrowers: usize) -> usize {
+        self.memory.used().saturating_sub(borrowers * PRODUCER_BYTES)
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.used_without(self.borrowers(&self.tolerated_borrowers)) > self.memory.limit()
     }
 
     /// Whether it is time to apply [`ProducerBudget::fair_limits`] to all logs.
@@ -94,37 +113,40 @@ impl ProducerBudget {
     /// Returns the highest limits per log with which `logs` use at most 7/8 of the budget. Only the logs with the most
     /// producers lose any.
     pub fn fair_limits(&self, logs: &[ProducerCounts]) -> ProducerCounts {
-        let allowed = self.allowances(self.capacity() / 8 * 7);
+        let allowed = self.allowances(self.capacity() / 8 * 7, self.borrowers(&self.max_borrowers));
         let new = fair_limit(logs.iter().map(|log| log.new).collect(), allowed.new);
         let established = fair_limit(logs.iter().map(|log| log.established).collect(), allowed.established);
         ProducerCounts { new: new.max(MIN_KEPT.new), established: established.max(MIN_KEPT.established) }
     }
 
     /// Returns the limits for a log that grows while the budget is exhausted. The share is halved, because idle logs
-    /// keep more than theirs until the fair limits are applied.
-    fn overflow_limits(&self) -> ProducerCounts {
+    /// keep more than theirs until the fair limits are applied. The log, which has `own` producers, loses little more
+    /// than the excess of the established ones.
+    fn overflow_limits(&self, own: ProducerCounts) -> ProducerCounts {
         let counts = self.counts();
-        let allowed = self.allowances(self.capacity());
+        let allowed = self.allowances(self.capacity(), self.borrowers(&self.tolerated_borrowers));
         let logs = self.logs_with_producers.load(Ordering::Relaxed).max(self.opening_logs.load(Ordering::Relaxed));
         let share = |count, allowed: usize| if count > allowed { allowed / logs.max(1) / 2 } else { usize::MAX };
+        let excess = counts.established.saturating_sub(allowed.established);
+        let kept = own.established.saturating_sub(excess + (own.established + own.new) / 16);
         ProducerCounts {
             new: share(counts.new, allowed.new).max(MIN_KEPT.new),
-            established: share(counts.established, allowed.established).max(MIN_KEPT.established),
+            established: share(counts.established, allowed.established).max(kept).max(MIN_KEPT.established),
         }
     }
 
     /// Divides `capacity` between the producers that count against the budget, and adds those in borrowed memory.
-    fn allowances(&self, capacity: usize) -> ProducerCounts {
-        let (counts, borrowers) = (self.counts(), self.borrowers());
+    fn allowances(&self, capacity: usize, borrowers: usize) -> ProducerCounts {
+        let counts = self.counts();
         let within_budget = ProducerCounts { established: counts.established.saturating_sub(borrowers), ..counts };
         let allowed = within_budget.allowances(capacity);
         ProducerCounts { established: allowed.established + borrowers, ..allowed }
     }
 
     /// The established producers in borrowed memory. Borrowing begins once they fill half of the budget.
-    fn borrowers(&self) -> usize {
+    fn borrowers(&self, limit: &AtomicUsize) -> usize {
         let excess = self.established.load(Ordering::Relaxed).saturating_sub(self.capacity() / 2);
-        excess.min(self.max_borrowers.load(Ordering::Relaxed))
+        excess.min(limit.load(Ordering::Relaxed))
     }
 
     fn capacity(&self) -> usize {
@@ -167,10 +189,10 @@ impl ProducerCharge {
     pub(crate) fn update(&mut self, producers: &mut ProducerState) {
         let has_grown = producers.len() * PRODUCER_BYTES > self.memory.bytes();
         self.set(producers.counts(), producers.len());
-        if !has_grown || self.budget.used_bytes() <= self.budget.memory.limit() {
+        if !has_grown || !self.budget.is_exhausted() {
             return;
         }
-        let limits = self.budget.overflow_limits();
+        let limits = self.budget.overflow_limits(self.counts);
         let ProducerCounts { new, established } = self.counts;
         // An eviction visits all producers of the log, so it waits until it can remove a sixteenth of them.
         if new.saturating_sub(limits.new) + established.saturating_sub(limits.established) > producers.len() / 16 {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use raftsman_log::dir::{LogDirectory, PartitionDirectory, QuarantineKind, Quarantined};
 use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
+use raftsman_metadata::Footprint;
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::bookkeeping::absent::{CorruptReplica, OpenFailure, Reopening};
@@ -74,7 +75,8 @@ impl Opening<'_> {
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
         let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
         let open = || parallel_map(&groups, threads, |group| self.open_group(group));
-        self.core.config.producer_budget.while_opening(found.len(), open).into_iter().flatten().collect()
+        let bytes = Footprint { topics: 0, partitions: found.len(), replicas: found.len() }.bytes() as usize;
+        self.core.config.producer_budget.while_opening(found.len(), bytes, open).into_iter().flatten().collect()
     }
 
     /// Opens the future replicas in this log directory. Unusable ones are removed, because a move

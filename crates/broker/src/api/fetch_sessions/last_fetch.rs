@@ -10,12 +10,15 @@ use parking_lot::Mutex;
 use raftsman_protocol::messages::fetch::{FetchRequest, FetchTopic};
 use raftsman_types::{BudgetCharge, Principal, StateBudget};
 
-use super::{PARTITION_BYTES, Partitions, Session};
+use super::{Partitions, Session};
 use crate::api::Context;
 
 /// All partitions are read again after this time. No watch reports that a disk has stalled, for example, or that a
 /// follower has lost contact with the controller. In unit tests, it must not hide a missing wakeup.
 const MAX_AGE: Duration = if cfg!(test) { Duration::from_hours(1) } else { Duration::from_millis(250) };
+
+/// The memory for one kept partition, including its watch.
+const PARTITION_BYTES: usize = 384;
 
 /// What a connection keeps of its last fetch without a session.
 #[derive(Default)]

@@ -43,7 +43,7 @@ pub struct FetchSessions {
     capacity: usize,
     all: Mutex<AllSessions>,
     /// The memory of every connection's [`LastFetch`].
-    last_fetches: Arc<StateBudget>,
+    pub last_fetches: Arc<StateBudget>,
 }
 
 #[derive(Default)]

@@ -65,7 +65,7 @@ impl Broker {
         }
         assert_eq!(self.budget.memory.used(), 0, "closed logs release their memory");
         let grant = |rig: &mut Rig| rig.log.set_producer_budget(Arc::clone(&self.budget));
-        self.budget.while_opening(PARTITIONS, || self.logs.iter_mut().for_each(grant));
+        self.budget.while_opening(PARTITIONS, 0, || self.logs.iter_mut().for_each(grant));
     }
 
     fn housekeeping(&mut self) {
@@ -155,9 +155,29 @@ fn established_producers_return_borrowed_memory_when_it_is_needed() {
     assert_eq!(broker.budget.evicted.get(), 0);
     broker.budget.set_borrowable(10 * ESTABLISHED_PRODUCER_BYTES);
     assert!(broker.budget.is_nearly_full());
+    broker.logs[0].append(producer_batch(BUSY, 0, 0, 1), 0);
+    assert_eq!(broker.budget.evicted.get(), 0, "one log does not return the memory for all");
     broker.housekeeping();
-    let kept: usize = broker.logs.iter().map(|rig| rig.log.producer_count()).sum();
-    assert_eq!(kept, (CAPACITY / 8 * 7 + 10) / PARTITIONS * PARTITIONS);
+    let kept = broker.logs.each_ref().map(|rig| rig.log.evictable_producers().established);
+    assert_eq!(kept, [(CAPACITY / 8 * 7 - 1 + 10) / PARTITIONS; PARTITIONS]);
+}
+
+#[test]
+fn a_log_that_exceeds_the_budget_loses_little_more_than_the_excess() {
+    let mut broker = Broker::new();
+    for (partition, producers) in [(1, 30), (2, 1), (0, 66)] {
+        for producer in 0..producers {
+            broker.logs[partition].append(producer_batch(producer, 0, 1, 1), 0);
+        }
+    }
+    assert_eq!(broker.budget.evicted.get(), 1 + 66 / 16);
+}
+
+#[test]
+fn opening_logs_take_their_memory_from_the_borrowable_memory() {
+    let budget = ProducerBudget::default();
+    budget.set_borrowable(3 << 20);
+    assert_eq!(budget.while_opening(1, 1 << 20, || budget.borrowable_bytes()), 2 << 20);
 }
 
 /// A flood adds a producer with three batches every 10 s. Long-lived producers start before it and during it. Each
