@@ -23,3 +23,22 @@ fn failed_jobs_wait_for_their_dead_letter_topic_and_health_has_the_remedy() {
     wait_until("the dead letters", WAIT_TIMEOUT, || side.records(&at("dlq.jobs", 0), false).len() >= 3);
     wait_until("health to pass", WAIT_TIMEOUT, || side.try_run("health").is_ok());
 }
+
+#[test]
+#[ignore = "long: runs three nodes"]
+fn health_reports_a_blocked_leader_whose_share_coordinator_has_other_settings() {
+    let (_cluster, side) = start(&options(3, &[]));
+    side.run("kafka-configs --alter --broker 1 --add-config errors.deadletterqueue.auto.create.topics.enable=true");
+    side.run(
+        "kafka-topics --create --topic __share_group_state --replica-assignment 1 --config cleanup.policy=compact",
+    );
+    side.run("kafka-topics --create --topic jobs --replica-assignment 2");
+    configure_group(&side, "share.auto.offset.reset=earliest,share.retry.backoff.ms=1000");
+    configure_group(&side, "errors.deadletterqueue.topic.name=dlq.jobs");
+    submit(&side, [job(0)]);
+    side.run("kafka-console-share-consumer --topic jobs --group workers --reject --max-messages 1");
+    wait_until("health to name the cause", WAIT_TIMEOUT, || {
+        let output = Command::new(raftsman_binary()).args(["health", "-b", &side.0.servers]).output().unwrap();
+        !output.status.success() && String::from_utf8_lossy(&output.stdout).contains("dlq.jobs does not exist")
+    });
+}

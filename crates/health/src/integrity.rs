@@ -108,9 +108,13 @@ impl Integrity {
         }
         for finding in &node.findings {
             let message = with_flags(&finding.message.replace(char::is_control, "?"), connection_flags);
-            match finding.blocks_queue {
-                true => self.problems.push(format!("{QUEUE_BLOCKED} {message}")),
-                false => self.notes.push(format!("Warning: {message}")),
+            let (lines, line) = match finding.blocks_queue {
+                true => (&mut self.problems, format!("{QUEUE_BLOCKED} {message}")),
+                false => (&mut self.notes, format!("Warning: {message}")),
+            };
+            // A partition's leader and its share coordinator can report the same dead letters.
+            if !lines.contains(&line) {
+                lines.push(line);
             }
         }
         if node.found_count > 0 {
@@ -158,7 +162,19 @@ pub fn with_flags(message: &str, connection_flags: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_protocol::messages::describe_integrity::DescribedFinding;
+
     use super::*;
+
+    #[test]
+    fn a_finding_of_two_brokers_is_printed_once() {
+        let node = |message: &'static str| {
+            let findings = vec![DescribedFinding { blocks_queue: true, message: message.into() }];
+            Response::Described(Box::new(DescribeIntegrityResponse { findings, ..Default::default() }))
+        };
+        let integrity = Integrity::of(&[(1, node("a")), (2, node("b")), (3, node("a"))].into(), "");
+        assert_eq!(integrity.problems, ["Queue blocked: a", "Queue blocked: b"]);
+    }
 
     #[test]
     fn corruption_and_silent_brokers_are_problems_and_old_releases_are_hidden() {

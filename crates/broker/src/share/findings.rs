@@ -2,21 +2,21 @@
 //!
 //! After a restart or an election, a partition leader does not know its pending dead letters until it loads the share
 //! partition. The share coordinator therefore reports those that the metadata explains, and those that the current
-//! leader has not loaded. The leader reports all other failures.
+//! leader has not loaded. The leader reports all its failures, because the coordinator's settings may differ.
+//! Both use the same words for the same cause, so that `raftsman health` prints it once.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_coordinator::share_partition::WaitingSummary;
-use raftsman_coordinator::share_state::{Key, ShareState, Stored};
-use raftsman_metadata::{MetadataImage, features};
+use raftsman_coordinator::share_state::{Key, Stored};
+use raftsman_metadata::MetadataImage;
 use raftsman_settings::{TimestampType, group, topic};
 use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::dead_letters::{NOT_RESUMED, required_topic};
 use super::progress::{pending_dead_letters, recipient};
 use super::{Driver, ShareService};
-use crate::coordinator::leader_of;
 
 /// How long a check waits for the share coordinator to load. It is below the request timeout of `raftsman health`.
 const MAX_LOAD_WAIT: Duration = Duration::from_secs(1);
@@ -95,10 +95,8 @@ impl ShareService {
         let reason = driver.dead_letter_failure.lock().clone()?;
         let count = driver.view(|machine, _| machine.dead_letter_count());
         let topic = image.group_setting(&driver.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
-        let coordinator = leader_of::<ShareState>(image, &driver.key.name()).and_then(|id| image.broker(id));
-        let is_reported = coordinator.is_some_and(|broker| features::measures_share_backlog(broker))
-            && self.0.shared.dead_letters.check(image, &topic).is_err();
-        (count > 0 && driver.is_current() && !is_reported).then(|| Finding::of_dead_letters(count, topic, &reason))
+        let reason = self.0.shared.dead_letters.check(image, &topic).err().unwrap_or(reason);
+        (count > 0 && driver.is_current()).then(|| Finding::of_dead_letters(count, topic, &reason))
     }
 
     fn reached_limit(&self, driver: &Arc<Driver>, has_fixed_delay: bool) -> Option<Finding> {

@@ -25,6 +25,7 @@ pub(super) async fn describe(ctx: &Context) -> Result<Vec<DescribedFinding>, Clo
         holds.into_iter().filter_map(|(at, hold)| Some(of_hold(image.topic(at.topic_id)?, at.partition, hold))),
     );
     findings.stable_sort_by_key(|finding| finding.message.clone());
+    findings.dedup();
     let mut described = Vec::new();
     for blocks_queue in [true, false] {
         let all = findings.iter().filter(|finding| finding.blocks_queue == blocks_queue);
