@@ -63,6 +63,12 @@ pub fn assert_has(printed: &str, expected: &[&str]) {
     }
 }
 
+/// The command that a link's warning gives for a group with offsets of its own.
+pub fn reset_command<'a>(printed: &'a str, group: &str) -> Option<&'a str> {
+    let warning = printed.lines().find(|line| line.starts_with(&format!("Warning: {group}: The group's offsets")))?;
+    warning.split('`').nth(1)?.strip_prefix("raftsman ")
+}
+
 impl Side {
     pub fn call<T>(&self, call: impl AsyncFnOnce(Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");

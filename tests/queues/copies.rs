@@ -2,7 +2,7 @@
 
 use super::rig::{DESCRIBE, LATER_MS, configure_group, create_queue, job, options, start, submit};
 use crate::cluster::backup::restores::{directory_bucket, size, wait_for_backup};
-use crate::links::rig::{Side, assert_has};
+use crate::links::rig::{Side, assert_has, reset_command};
 use crate::links::streams::share;
 
 const REMOVE_DELAY: &str = "kafka-configs --alter --topic jobs --delete-config delivery.delay.ms";
@@ -33,6 +33,7 @@ fn drill_and_promote(nodes: usize) {
     submit(&old, [job(0)]);
     old.run("kafka-configs --alter --group idle --add-config share.delivery.order=key");
     old.run("kafka-configs --alter --group unstarted --add-config share.auto.offset.reset=earliest");
+    old.run("kafka-configs --alter --group audit --add-config share.delivery.count.limit=3");
     new.follow(&old, "");
     new.wait_for_output("kafka-configs --describe --group idle", "share.delivery.order=key");
     new.wait_for_output(DESCRIBE, " 1 3 unknown");
@@ -41,7 +42,12 @@ fn drill_and_promote(nodes: usize) {
     assert_eq!(share(&new, "workers", 1), [6]);
     assert_has(&new.try_run("link promote east --dry-run").expect_err("a job would not run"), &["workers: The group"]);
 
-    new.run("link failover east");
+    // This group runs only here. It has a setting in the source, like the group that starts during the drill.
+    new.run("kafka-share-groups --reset-offsets --group audit --topic jobs --to-earliest --execute");
+    assert_eq!(share(&new, "audit", 5), [0, 2, 3, 5, 6]);
+    assert_has(&new.run("link describe east"), &["Warning: audit:"]);
+
+    assert_has(&new.run("link failover east"), &["Warning: audit:"]);
     configure_group(&new, "share.delivery.count.limit=2");
     new.run("kafka-configs --alter --group local --add-config share.auto.offset.reset=earliest");
     submit(&new, [job(0)]);
@@ -50,9 +56,14 @@ fn drill_and_promote(nodes: usize) {
     }
     submit(&old, [job(0)]);
     configure_group(&old, "share.retry.backoff.ms=1234");
-    assert_has(&new.run("link rewind east"), &[KEPT]);
+    let rewound = new.run("link rewind east");
+    assert_has(&rewound, &[KEPT]);
+    new.run(reset_command(&rewound, "unstarted").expect("the group is named"));
 
-    assert_has(&new.promote("--topic jobs"), &[KEPT]);
+    let promoted = new.promote("--topic jobs");
+    assert_has(&promoted, &[KEPT]);
+    assert_eq!(reset_command(&promoted, "unstarted"), None);
+    assert_eq!(share(&new, "audit", 1), [7]);
     let settings = |side: &Side| side.run("kafka-configs --describe --group workers");
     assert_eq!(settings(&new), settings(&old));
     assert_eq!([share(&new, "workers", 2), share(&new, "local", 1)], [vec![6, 7], vec![7]]);
@@ -77,7 +88,13 @@ fn a_queue_keeps_its_dead_letters_after_a_drill_and_its_settings_after_a_promoti
     new.wait_for_output("link describe east", "dead-letter topic is not copied");
     new.follow(&old, "");
     new.wait_for_output("queues list", "jobs jobs 0 0 1 dlq.jobs");
+    old.run("kafka-configs --alter --group unstarted --add-config share.delivery.count.limit=2");
+    new.wait_for_output("kafka-configs --describe --group unstarted", "limit=2");
+
+    new.run("link failover east --topic jobs");
     old.run("kafka-configs --alter --group unstarted --add-config share.delivery.count.limit=3");
+    new.wait_for_output("link describe east", "unstarted: Group settings are not copied");
+    new.run("link rewind east");
     new.wait_for_output("kafka-configs --describe --group unstarted", "limit=3");
 
     new.run("link failover east");

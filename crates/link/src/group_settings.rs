@@ -52,7 +52,7 @@ pub(crate) fn reads_of(round: &Round<'_>, groups: &[SourceGroup]) -> BTreeMap<St
 
 #[derive(Default)]
 pub(crate) struct SettingsCopier {
-    /// The settings that are known to come from the source, so that the link may also remove them.
+    /// The settings that both clusters last had in common, so that the link may replace or remove them.
     copied: BTreeMap<Str, Settings>,
     listing_denied_at: Option<Instant>,
 }
@@ -80,29 +80,32 @@ impl SettingsCopier {
             reads.remove(&moved.subject);
         }
         reads.retain(|_, it| *it != Reads::Other);
-        // A group that may run here keeps its settings, even if it later loses its offsets in the source. A group
-        // without offsets in the source may read any writable topic.
+        self.copied.retain(|id, _| reads.contains_key(id));
         let has_writable_topic = round.image.mirrors_of(round.link.id).iter().any(|(_, it)| it.state.is_writable());
-        self.copied.retain(|id, _| reads.get(id).is_some_and(|it| *it == Reads::Mirrors || !has_writable_topic));
         let mut changed = Vec::new();
         let ids = BTreeSet::from_iter(reads.keys().cloned());
         for (id, theirs) in source.group_settings(ids, notes).await? {
             let stored = round.image.configs.get(&ConfigResource::group(&*id));
             let mut ours = stored.map(|it| (**it).clone()).unwrap_or_default();
             ours.retain(|key, _| Link::follows_group_setting(key));
-            let follows = reads.get(&id) == Some(&Reads::Mirrors) && !theirs.is_empty();
+            let reads_mirrors = reads.get(&id) == Some(&Reads::Mirrors);
+            let follows = reads_mirrors && !theirs.is_empty();
             notes.extend(missing_dead_letters(round, source, &id, &theirs).filter(|_| follows));
-            if follows || ours.is_empty() || self.copied.get(&id) == Some(&ours) {
-                changed.extend((theirs != ours).then(|| encode(&id, &theirs)));
-                // An empty entry would keep a failed removal from being repeated.
-                self.copied.extend((!theirs.is_empty()).then_some((id, theirs)));
-            } else if theirs != ours && !theirs.is_empty() {
+            // A group without offsets in the source may read any writable topic.
+            let may_run_here = has_writable_topic && !reads_mirrors;
+            if theirs == ours {
+                self.copied.insert(id, theirs);
+            } else if follows || ours.is_empty() || (!may_run_here && self.copied.get(&id) == Some(&ours)) {
+                changed.push((id, theirs));
+            } else if !theirs.is_empty() {
                 notes.push(note(NoteKind::GroupSettings, &id, DIFFERENT));
             }
         }
         let mut is_complete = true;
         for groups in changed.chunks(GROUPS_PER_REQUEST) {
-            let mut rejected = round.send(LinkSync { group_configs: groups.to_vec(), ..LinkSync::default() }).await?;
+            let group_configs = groups.iter().map(|(id, settings)| encode(id, settings)).collect();
+            let mut rejected = round.send(LinkSync { group_configs, ..LinkSync::default() }).await?;
+            self.copied.extend(groups.iter().filter(|(id, _)| rejected.iter().all(|it| it.subject != *id)).cloned());
             // A group without offsets may have nothing to do with this link, so it only gets a warning.
             for unused in rejected.iter_mut().filter(|it| reads.get(&it.subject) == Some(&Reads::Nothing)) {
                 *unused = note(NoteKind::GroupSettings, &unused.subject, &unused.message);

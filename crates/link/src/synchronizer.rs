@@ -118,8 +118,8 @@ impl Synchronizer {
         let promoted = promoted_offsets(round, status, &groups);
         let reads = reads_of(round, &groups);
         if self.offsets.removes_offsets(round, status) && has_all_groups(notes) {
-            let unstarted = source.unstarted_groups(round.image, &groups).await?;
-            groups.extend(unstarted);
+            let redrives = source.missing_redrive_groups(&groups).await?;
+            groups.extend(redrives);
         }
         let mut copied = self.offsets.copy(round, status, groups, notes).await;
         let late = self.late_commits.check(round, &source.selection, promoted, &mut copied, notes).await;

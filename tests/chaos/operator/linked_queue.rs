@@ -3,7 +3,7 @@
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-use crate::links::rig::{Side, at};
+use crate::links::rig::{Side, at, reset_command};
 use crate::links::streams::share;
 use crate::queues::rig::{LATER_MS, configure_group, job, submit};
 
@@ -53,12 +53,15 @@ impl LinkedQueue {
         share(destination, UNSTARTED, 1);
     }
 
-    /// That group must start with the first job. During a migration it may have moved, so `promote` only has to warn.
-    pub fn check_unstarted_group(destination: &Side, promotion: &str, is_migrating: bool) {
+    /// The link keeps that group's offsets, so `promote` has to warn, and its remedy has to bring back the first job.
+    pub fn check_unstarted_group(destination: &Side, promotion: &str) {
         let offsets = destination.call(async |client| client.share_offsets(UNSTARTED).await);
         if offsets.expect("the group is readable").values().any(|it| it.start.is_some()) {
-            let is_named = promotion.contains(&format!("Warning: {UNSTARTED}:"));
-            assert!(is_migrating && is_named, "promote exited 0, but {UNSTARTED} skips jobs:\n{promotion}");
+            let remedy = reset_command(promotion, UNSTARTED);
+            destination.run(remedy.unwrap_or_else(|| panic!("{UNSTARTED} skips jobs without a warning:\n{promotion}")));
+            let partitions = destination.call(async |client| client.share_partitions(UNSTARTED, true).await);
+            let stored = partitions.expect("the group is readable").remove(&at(JOBS, 0)).expect("it has an offset");
+            assert_eq!((stored.start_offset, stored.finished_bounds.unwrap_or_default()), (0, Vec::new()));
             destination.run(&format!("kafka-share-groups --delete --group {UNSTARTED}"));
         }
     }

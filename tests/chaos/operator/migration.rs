@@ -273,7 +273,7 @@ impl Migration {
     fn finish(&mut self) {
         let printed = self.destination.side.promote("");
         self.check(|_| true);
-        LinkedQueue::check_unstarted_group(&self.destination.side, &printed, self.is_migrating);
+        LinkedQueue::check_unstarted_group(&self.destination.side, &printed);
         if self.random.random() {
             self.destination.registry.cluster.kill_all_at_once();
             self.destination.registry.cluster.start_nodes();

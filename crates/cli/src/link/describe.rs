@@ -15,6 +15,8 @@ use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
 use raftsman_types::{StableSort, listed};
 
+use super::local_groups::{self, is_following};
+
 pub(super) const DRY_RUN: &str = "Nothing was changed (--dry-run).";
 const NO_LINKS: &str = "There are no links. `raftsman link create` adds one.";
 
@@ -112,6 +114,7 @@ pub(super) async fn run(
             print_topics(link);
         }
         print_messages(link);
+        local_groups::warn(client, link, &is_following).await;
     }
     Ok(())
 }

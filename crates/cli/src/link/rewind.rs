@@ -14,7 +14,7 @@ use raftsman_types::{Offset, TopicPartition};
 
 use super::arguments::{Selection, Target, Transition};
 use super::describe::{DRY_RUN, find_checked, print_changes, table};
-use super::local_groups::{self, has_copied_offsets};
+use super::local_groups::{self, is_following};
 use super::transition::wait;
 
 pub async fn run(client: &Client, arguments: &Transition, force: bool, is_confirmed: bool) -> Result<(), Failure> {
@@ -60,7 +60,7 @@ pub async fn run(client: &Client, arguments: &Transition, force: bool, is_confir
     );
     let link = verify(client, &rewound, started).await?;
     problem_notes(&link).iter().for_each(|problem| say!("Warning: {problem}"));
-    local_groups::warn(client, &link, &has_copied_offsets).await;
+    local_groups::warn(client, &link, &is_following).await;
     if !named.is_empty() && !skipped.is_empty() {
         return Err(Failure::Message(format!("not every topic was rewound\n  {}", skipped.join("\n  "))));
     }

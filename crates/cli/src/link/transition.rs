@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::link_status::{
-    DescribedLink, LinkNote, Summary, is_writable, known, messages, notes, problem_notes, problems,
+    DescribedLink, DescribedMirror, LinkNote, Summary, is_writable, known, messages, notes, problem_notes, problems,
 };
 use raftsman_client::{Client, ClientError};
 use raftsman_metadata::{LinkAction, NoteKind};
@@ -17,7 +17,7 @@ use super::arguments::{Selection, Transition};
 use super::describe::{
     DRY_RUN, find, find_checked, headline, missing_topic, number, print_topics, select_topics, status, table,
 };
-use super::local_groups::{self, has_copied_offsets};
+use super::local_groups::{self, is_following};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between progress reports if they differ, and if they are the same.
@@ -40,7 +40,7 @@ pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Fail
         for (producer, partitions) in transactions(&link, |state| !is_writable(state)) {
             say!("Note: producer {producer} has an open transaction in {}", listed(partitions, 10));
         }
-        local_groups::warn(client, &link, &has_copied_offsets).await;
+        local_groups::warn(client, &link, &is_following).await;
         fail_on(problems(&link), &format!("the promotion of link {} would not finish. {DRY_RUN}", link.name))?;
         say!("These topics would become writable once everything is copied. {DRY_RUN}");
         return Ok(());
@@ -118,15 +118,21 @@ fn is_blocked(link: &DescribedLink) -> bool {
 
 pub async fn failover(client: &Client, arguments: &Transition) -> Result<(), Failure> {
     let link = start(client, &arguments.selection, LinkAction::Failover).await?;
+    // A failover ends the sync, so only the link's earlier state shows which groups were copied.
+    let was_read_only = |topic: &DescribedMirror| !is_writable(&topic.state);
     if arguments.selection.target.dry_run {
         say!("{}", headline(&link));
         print_losses(&link, |state| !is_writable(state), "would be aborted");
+        local_groups::warn(client, &link, &was_read_only).await;
         print_omissions(&link);
         say!("{DRY_RUN}");
     } else {
-        let link = wait(client, arguments, is_writable).await?;
-        print_losses(&link, |state| state == "failed-over", "was aborted");
-        print_writable(&link);
+        let waited = wait(client, arguments, is_writable).await;
+        if let Ok(after) = &waited {
+            print_losses(after, |state| state == "failed-over", "was aborted");
+        }
+        local_groups::warn(client, &link, &was_read_only).await;
+        print_writable(&waited?);
     }
     Ok(())
 }

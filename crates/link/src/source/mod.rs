@@ -6,9 +6,9 @@ mod groups;
 mod logs;
 mod properties;
 mod redaction;
+mod redrive_groups;
 mod share_groups;
 mod survey;
-mod unstarted_groups;
 mod watch;
 
 use std::sync::Arc;

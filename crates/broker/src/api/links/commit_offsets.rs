@@ -217,20 +217,25 @@ async fn delete_others(
     let by_topic = Vec::from_iter(
         by_topic.filter_map(|all| Some((Str::copy_from(&image.topic(TopicId(all[0].0))?.name), all.to_vec()))),
     );
-    if group.is_share {
+    let names = Vec::from_iter(by_topic.iter().map(|(name, _)| name.to_string())).join(",");
+    let error = if group.is_share {
         // Share group offsets can be deleted only for whole topics, so offsets that should stay are deleted too. Remove
         // those topics from `stored`, so that the caller sees these offsets as missing and commits them again.
         stored.retain(|(id, _), _| others.iter().all(|other| other.0 != *id));
         let topics = by_topic.into_iter().map(|(topic_name, _)| DeleteShareGroupOffsetsRequestTopic { topic_name });
         let request = DeleteShareGroupOffsetsRequest { group_id, topics: topics.collect() };
-        return Ok(error_of(&delete_share_group_offsets::handle(ctx, request, 0).await?));
+        error_of(&delete_share_group_offsets::handle(ctx, request, 0).await?)
+    } else {
+        let topics = by_topic.into_iter().map(|(name, all)| OffsetDeleteRequestTopic {
+            name,
+            partitions: all.iter().map(|it| OffsetDeleteRequestPartition { partition_index: it.1 }).collect(),
+        });
+        let request = OffsetDeleteRequest { group_id, topics: topics.collect() };
+        error_of(&offset_delete::handle(ctx, request, 0).await?)
+    };
+    if error == 0 {
+        tracing::info!(group = %group.group_id, topics = %names, "a rewind deleted offsets that the group lacks in the source");
     }
-    let topics = by_topic.into_iter().map(|(name, all)| OffsetDeleteRequestTopic {
-        name,
-        partitions: all.iter().map(|it| OffsetDeleteRequestPartition { partition_index: it.1 }).collect(),
-    });
-    let request = OffsetDeleteRequest { group_id, topics: topics.collect() };
-    let error = error_of(&offset_delete::handle(ctx, request, 0).await?);
     Ok(if error == ErrorCode::GroupSubscribedToTopic.code() { ErrorCode::NonEmptyGroup.code() } else { error })
 }
 
