@@ -41,6 +41,7 @@ mod stalls;
 mod startup;
 mod steady;
 mod suites;
+mod tail;
 mod takeover;
 mod temporary;
 mod threads;
@@ -103,6 +104,8 @@ enum Alone {
     },
     /// CPU of Produce, Fetch and a share group, relative to another Raftsman binary
     Requests { other: PathBuf },
+    /// CPU of librdkafka consumers at the end of many partitions, relative to another Raftsman binary
+    Tail { other: PathBuf },
     /// CPU that the kernel alone needs to store and to serve a gigabyte
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
@@ -228,6 +231,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Headline => suites::run_headline(),
         Alone::Compare { other, rounds } => suites::run_comparison(&other, rounds),
         Alone::Requests { other } => requests::run(&other),
+        Alone::Tail { other } => tail::run(&other),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::NetworkFaults { faults } => network_faults::run(&faults),

@@ -15,9 +15,15 @@ use crate::report::{Result, figure};
 /// The number of blocks for each binary and kind of request.
 const BLOCKS: i64 = 30;
 
-pub fn run(other: &Path) -> Result {
-    let programs = [raftsman_binary(), other.canonicalize().map_err(|error| format!("{}: {error}", other.display()))?];
+/// Returns this build and the other one, and prints the heading for the rows of [`compare`].
+pub fn programs(other: &Path) -> Result<[PathBuf; 2]> {
+    let other = other.canonicalize().map_err(|error| format!("{}: {error}", other.display()))?;
     println!("  CPU of this build; its ratio to the other: median (quartiles) of {BLOCKS} pairs");
+    Ok([raftsman_binary(), other])
+}
+
+pub fn run(other: &Path) -> Result {
+    let programs = programs(other)?;
     for (partitions, records, requests) in CASES {
         compare_produce_and_fetch(&programs, partitions, records, requests / BLOCKS)?;
     }
@@ -41,7 +47,7 @@ fn compare_produce_and_fetch(programs: &[PathBuf; 2], partitions: i32, records: 
 }
 
 /// Prints one row. `measure` gets the side, which is 0 for this build and 1 for the other, and the number of the block.
-fn compare(name: &str, measure: impl Fn(usize, i64) -> Result<Duration>) -> Result {
+pub fn compare(name: &str, measure: impl Fn(usize, i64) -> Result<Duration>) -> Result {
     let mut own_times = Vec::new();
     let mut ratios = Vec::new();
     for block in 0..BLOCKS {
