@@ -11,6 +11,8 @@ use crate::root::root;
 /// Every file may use the JUnit package and Kafka's classes, besides the dependencies of its own project.
 const SHARED_POMS: [&str; 2] = ["packages/junit/pom.xml", "tests/compat/java/pom.xml"];
 const JUNIT_SOURCES: &str = "packages/junit/src/main/java";
+/// The optimizing compiler costs a short run more than it saves.
+const QUICK_START: &str = "-XX:TieredStopAtLevel=1";
 const BUILD_CLASSPATH: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
 
 /// Returns javac's findings in the Java files among `files` that are not listed in `older`.
@@ -32,6 +34,7 @@ pub fn check(directory: &Path, files: &[&str], older: &str) -> Result<Option<Str
         sources.insert(root().join(JUNIT_SOURCES));
         let classes = tempfile::tempdir().map_err(|error| format!("a temporary directory: {error}"))?;
         let mut javac = Command::new("javac");
+        javac.arg(format!("-J{QUICK_START}"));
         // Older files on the source path are only read for their declarations.
         javac.args(["-Xlint:all", "-Werror", "-implicit:none", "-proc:none", "-encoding", "UTF-8"]);
         javac.arg("-sourcepath").arg(std::env::join_paths(sources).map_err(|error| error.to_string())?);
@@ -71,6 +74,7 @@ fn dependencies(pom: &Path) -> Result<String, String> {
     let text = without_junit_package(&fs::read_to_string(pom).map_err(failed)?);
     fs::write(directory.path().join("pom.xml"), text).map_err(failed)?;
     let mut maven = Command::new("mvn");
+    maven.env("MAVEN_OPTS", format!("{} {QUICK_START}", std::env::var("MAVEN_OPTS").unwrap_or_default()));
     maven.args(["--quiet", "--batch-mode", BUILD_CLASSPATH, "-Dmdep.outputFile=classpath"]);
     let result = output(&mut maven, directory.path())?;
     if !result.status.success() {

@@ -31,6 +31,9 @@ pub struct Arguments {
     /// Run the tests that CI needs besides those in this output of `RUST_TEST_NOCAPTURE=1 cargo test 2>&1`
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rest", "long"])]
     after: Option<std::path::PathBuf>,
+    /// Only build the tests
+    #[arg(long)]
+    no_run: bool,
     /// A folder of crates/, or tests, or xtask
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
@@ -41,13 +44,16 @@ pub struct Arguments {
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(Arguments { filters, rest, long, after, package, stress }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { filters, rest, long, after, no_run, package, stress }: &Arguments) -> Result<(), String> {
     let tier = match (rest, long) {
         (true, _) => Tier::Rest,
         (_, true) => Tier::Long,
         _ => Tier::OnlyRust,
     };
     let programs = crate::cargo::build(package.as_deref().map(|name| name.trim_start_matches("raftsman-")))?;
+    if *no_run {
+        return Ok(());
+    }
     let mut tests = catalog::list(&programs)?;
     if package.is_none() {
         tests.push(catalog::kafkas_own_tests("quick", Tier::Rest)?);
