@@ -163,7 +163,7 @@ impl ClientBudgets {
         let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
         let limit = self.producers.memory.limit();
         let producers = status(names, self.producers.used_bytes(), limit, &self.producer_activity);
-        // While producers borrow, a given `producer.ids.max.bytes` would have to replace the borrowed memory too.
+        // While producers borrow, only a `producer.ids.max.bytes` above the total gives them more memory.
         let borrowed = self.producers.borrowed_bytes();
         let mut all = vec![BudgetStatus {
             used: producers.used + borrowed,

@@ -23,8 +23,6 @@ pub(super) struct PoolState {
     partition_bytes: usize,
     /// The budget that the controller was last given.
     reported_partition_budget: usize,
-    /// Whether `producer.ids.max.bytes` is set, which keeps producers from borrowing.
-    is_producer_limit_given: bool,
 }
 
 impl ClientBudgets {
@@ -36,9 +34,7 @@ impl ClientBudgets {
         };
         let mut pool = self.pool.lock();
         pool.partition_bytes = image.partition_bytes(config.node_id) as usize;
-        let producer_limit = given(node::PRODUCER_IDS_MAX_BYTES);
-        pool.is_producer_limit_given = producer_limit.is_some();
-        self.producers.memory.set_limit(producer_limit.unwrap_or(config.memory.client_state()));
+        self.producers.memory.set_limit(given(node::PRODUCER_IDS_MAX_BYTES).unwrap_or(config.memory.client_state()));
         for budget in Budget::ALL {
             self.coordinators.set_limit(budget, given(name_and_setting(budget).1));
         }
@@ -51,9 +47,10 @@ impl ClientBudgets {
         self.producers.set_borrowable(self.borrowable(config, pool));
     }
 
-    /// The part of the pool that established producers may use beyond their budget.
+    /// The part of the pool that established producers may use beyond their budget. A budget below the default is
+    /// meant as a cap, while a higher one must never lower their capacity.
     fn borrowable(&self, config: &BrokerConfig, pool: &PoolState) -> usize {
-        if config.memory.limit.is_none() || pool.is_producer_limit_given {
+        if config.memory.limit.is_none() || self.producers.memory.limit() < config.memory.client_state() {
             return 0;
         }
         let taken = self.producers.memory.limit() + pool.partition_bytes + self.coordinators.claimed();
@@ -149,14 +146,15 @@ mod tests {
     fn producers_borrow_only_what_is_free() {
         let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
         config.budgets.configure(&config, &MetadataImage::default());
-        let borrowable = |partitions: usize, is_producer_limit_given| {
-            let partition_bytes = partitions * MIB;
-            let pool = PoolState { partition_bytes, is_producer_limit_given, ..PoolState::default() };
+        let borrowable = |partitions: usize, budget: usize| {
+            config.budgets.producers.memory.set_limit(budget * MIB);
+            let pool = PoolState { partition_bytes: partitions * MIB, ..PoolState::default() };
             config.budgets.borrowable(&config, &pool) / MIB
         };
-        assert_eq!(borrowable(0, false), 98);
-        assert_eq!(borrowable(80, false), 18);
-        assert_eq!(borrowable(0, true), 0);
+        assert_eq!(borrowable(0, 8), 98);
+        assert_eq!(borrowable(80, 8), 18);
+        assert_eq!(borrowable(0, 16), 90);
+        assert_eq!(borrowable(0, 7), 0);
     }
 
     #[test]
