@@ -9,6 +9,7 @@ mod report;
 pub mod verdict;
 
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::time::Instant;
 
 use catalog::{Test, Tier};
@@ -67,7 +68,7 @@ pub fn run(Arguments { filters, rest, long, after, no_run, package, stress }: &A
         let output = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
         let output = String::from_utf8_lossy(&output);
         let passed = verdict::passed_programs(&output);
-        tests.retain(|test| !test.reason.is_empty() || !passed.iter().any(|path| test.program.ends_with(path)));
+        tests.retain(|test| !test.reason.is_empty() || !passed.iter().any(|path| is_same_program(test, path)));
     }
     let is_chosen = |test: &Test| test.tier == tier || (after.is_some() && test.tier == Tier::Rest);
     let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(is_chosen);
@@ -81,6 +82,13 @@ pub fn run(Arguments { filters, rest, long, after, no_run, package, stress }: &A
     let round =
         |number| chosen.iter().map(move |test| Test { name: format!("{}.{number}", test.name), ..test.clone() });
     run_tests((1..=rounds.get()).flat_map(round).collect(), &left_out, pool)
+}
+
+/// Whether `path` is the program of `test`. The system tests turn on a feature of the testkit, so the programs of `cli`
+/// have another hash here than in `cargo test`. Unlike `suite`, their names are unique.
+fn is_same_program(test: &Test, path: &str) -> bool {
+    let name = |path: &Path| Some(path.file_name()?.to_str()?.rsplit_once('-')?.0.to_owned());
+    test.program.ends_with(path) || (test.name.starts_with("cli/") && name(&test.program) == name(Path::new(path)))
 }
 
 /// Runs the system tests with exactly these names, one at a time, and shows their output.
@@ -108,4 +116,21 @@ fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), 
         ControlFlow::Continue(())
     })?;
     report.finish(left_out, began.elapsed())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_programs_of_cli_are_recognized_without_their_hash() {
+        let is_same = |name: &str, program: &str, path| {
+            let test = catalog::kafkas_own_tests("quick", Tier::OnlyRust).unwrap();
+            is_same_program(&Test { name: name.to_owned(), program: program.into(), ..test }, path)
+        };
+        assert!(is_same("log/a", "/target/deps/suite-1", "target/deps/suite-1"));
+        assert!(!is_same("log/a", "/target/deps/suite-1", "target/deps/suite-2"));
+        assert!(is_same("cli/a", "/target/deps/quick-1", "target/deps/quick-2"));
+        assert!(!is_same("cli/a", "/target/deps/raftsman-1", "target/deps/raftsman_log-2"));
+    }
 }
