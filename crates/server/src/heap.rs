@@ -8,7 +8,7 @@ use std::sync::Once;
 use std::time::Duration;
 
 use crate::memory::memory_limit;
-use crate::platform::allocator::{release_free_pages, resident_heap_bytes};
+use crate::platform::allocator::{keep_no_large_buffers, release_free_pages, resident_heap_bytes};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 const INTERVAL_UNDER_PRESSURE: Duration = Duration::from_millis(100);
@@ -26,6 +26,7 @@ pub(crate) fn start_trimming() {
 
 fn run(limit: usize) {
     let mut lowest = 0;
+    let under_pressure = Once::new();
     loop {
         // The size is unknown while the process is out of file descriptors.
         let resident = resident_heap_bytes().unwrap_or(lowest);
@@ -34,7 +35,11 @@ fn run(limit: usize) {
             release_free_pages();
             lowest = resident_heap_bytes().unwrap_or(resident);
         }
-        let pause = if resident > limit / 3 { INTERVAL_UNDER_PRESSURE } else { INTERVAL };
+        let is_under_pressure = resident > limit / 3;
+        if is_under_pressure {
+            under_pressure.call_once(keep_no_large_buffers);
+        }
+        let pause = if is_under_pressure { INTERVAL_UNDER_PRESSURE } else { INTERVAL };
         std::thread::sleep(pause); // tidy: the thread has no other work
     }
 }

@@ -80,6 +80,17 @@ pub(crate) mod allocator {
         // SAFETY: the call takes no pointers, and locks each arena while it works on it.
         unsafe { libc::malloc_trim(0) };
     }
+
+    /// Makes freeing a large buffer return it to the kernel. By default, glibc raises both thresholds after such a
+    /// buffer, and then keeps up to 64 MiB at the end of each arena, which `malloc_trim` does not release.
+    #[expect(unsafe_code, reason = "there is no safe binding of this call")]
+    pub(crate) fn keep_no_large_buffers() {
+        const LARGE_BYTES: libc::c_int = 2 << 20;
+        for threshold in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
+            // SAFETY: the call takes no pointers. It fails only for a value above 32 MiB.
+            unsafe { libc::mallopt(threshold, LARGE_BYTES) };
+        }
+    }
 }
 
 /// Other allocators release free pages automatically.
@@ -90,6 +101,8 @@ pub(crate) mod allocator {
     }
 
     pub(crate) fn release_free_pages() {}
+
+    pub(crate) fn keep_no_large_buffers() {}
 }
 
 #[cfg(any(test, not(target_os = "linux")))]

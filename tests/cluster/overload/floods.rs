@@ -15,7 +15,7 @@ use raftsman_protocol::messages::offset_commit::{
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Request, Str, decode_response};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_testkit::WAIT_TIMEOUT;
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId};
 
 use crate::cluster::slow_clients::{Broker, frame_of_version};
@@ -24,7 +24,7 @@ use crate::cluster::wire;
 pub const TOPIC: &str = "careless";
 pub const PARTITIONS: i32 = 100;
 /// A node with 256 MiB has space for at least this many topics of that size.
-const TOPICS: usize = 185;
+const TOPICS: usize = 190;
 /// An otherwise idle node with 256 MiB keeps at least this many producers in each partition of one topic.
 const MIN_ESTABLISHED_PRODUCERS: usize = 3_500;
 const CONNECTIONS: usize = 16;
@@ -204,11 +204,16 @@ pub fn partitions(broker: &Broker) {
             if topic.error_code == ErrorCode::TopicAlreadyExists.code() { 0 } else { topic.error_code }
         })
     };
-    let outcomes = tenfold(8, send, |outcomes| outcomes.contains_key(&rejected));
+    // A topic may be rejected while producers are returning the memory that they have borrowed.
+    for number in 0..TOPICS {
+        wait_until("space for a topic", WAIT_TIMEOUT, || send(number..number + 1).contains_key(&0));
+    }
+    let mut outcomes = tenfold(8, send, |outcomes| outcomes.contains_key(&rejected));
+    assert!(outcomes.remove(&0).unwrap_or(0) <= TOPICS / 20, "the budget was not nearly full");
     assert_eq!(Vec::from_iter(outcomes.into_keys()), [rejected]);
-    assert!(
+    wait_until("the partitions to be within their budget", WAIT_TIMEOUT, || {
         broker.metric("raftsman_partition_budget_used_bytes ") <= broker.metric("raftsman_partition_budget_bytes ")
-    );
+    });
 }
 
 /// Writes to every partition of the first topics that [`partitions`] has created, which makes their replicas larger.

@@ -5,7 +5,7 @@ mod floods;
 
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{WAIT_TIMEOUT, skip};
+use raftsman_testkit::{WAIT_TIMEOUT, skip, wait_until};
 
 use self::application::Application;
 use super::slow_clients::{Broker, Consumer, MIB, USED};
@@ -38,7 +38,10 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
     let report = |step: &str, broker: &Broker, copied: usize| {
         let heap = heap_bytes(broker);
         println!("{:.0?}, after {step}: {} MiB of heap, {copied} transactions", began.elapsed(), heap / MIB);
-        assert!(heap <= LIMIT / 5 * 4, "the heap leaves too little for code, inodes and the page cache");
+        // Freed memory is returned in the background.
+        wait_until("a heap that leaves space for code, inodes and the page cache", WAIT_TIMEOUT, || {
+            heap_bytes(broker) <= LIMIT / 5 * 4
+        });
     };
     // The budgets share their memory, so each flood fills what deleted topics have left. Offsets come before groups,
     // because their commits create groups too.
