@@ -101,8 +101,8 @@ fn why_not_ready(status: &Status, broker: Option<&StatusSnapshot>) -> Option<&'s
 pub(crate) async fn metrics(
     State(node): State<NodeHandles>,
 ) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
-    let is_ready = node.status.borrow().is_ready;
-    let text = metrics::text(node.measured, is_ready, node.authorizer.rejections())
+    let Status { is_ready, cluster_id, .. } = node.status.borrow().clone();
+    let text = metrics::text(node.measured, is_ready, cluster_id, node.authorizer.rejections())
         .await
         .ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
     Ok(([(CONTENT_TYPE, metrics::CONTENT_TYPE)], text))

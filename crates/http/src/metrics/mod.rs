@@ -35,7 +35,7 @@ use raftsman_types::CollectMap;
 
 use self::broker::Groups;
 use self::page::Page;
-use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, NODE_READY, PANICS, REJECTIONS};
+use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, CLUSTER_INFO, NODE_READY, PANICS, REJECTIONS};
 use crate::proxy::ProxyMetrics;
 
 /// The content type of [`text`].
@@ -60,7 +60,12 @@ pub struct Measured {
 }
 
 /// All metrics of the node, in Prometheus' text format. `None` after a panic, or if the node stops.
-pub(crate) async fn text(node: Measured, is_ready: bool, rejections: u64) -> Option<String> {
+pub(crate) async fn text(
+    node: Measured,
+    is_ready: bool,
+    cluster_id: Option<Arc<str>>,
+    rejections: u64,
+) -> Option<String> {
     let groups = async {
         match &node.broker {
             Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
@@ -81,6 +86,9 @@ pub(crate) async fn text(node: Measured, is_ready: bool, rejections: u64) -> Opt
         let mut page = Page::default();
         page.value(&NODE_READY, u8::from(is_ready));
         page.sample(&BUILD_INFO, [raftsman_types::version::NUMBER.into(), raftsman_types::version::commit().into()], 1);
+        if let Some(cluster_id) = cluster_id.as_deref() {
+            page.sample(&CLUSTER_INFO, [cluster_id.into()], 1);
+        }
         page.value(&PANICS, contained());
         page.value(&REJECTIONS, rejections);
         process::write(&mut page, started);
@@ -134,7 +142,10 @@ mod tests {
             controller: None,
             proxy: None,
         };
-        let text = text(node, false, 0).await.unwrap();
+        let joined = text(node.clone(), true, Some("c".into()), 0).await.unwrap();
+        assert!(joined.contains("\nraftsman_cluster_info{raftsman_cluster_id=\"c\"} 1\n"), "{joined}");
+        let text = text(node, false, None, 0).await.unwrap();
+        assert!(!text.contains("\nraftsman_cluster_info"), "{text}");
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");
         assert!(!text.contains("{directory=") && !text.contains("\nraftsman_transactions"), "{text}");
     }

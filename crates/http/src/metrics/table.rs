@@ -55,6 +55,8 @@ metrics! {
             "1 once the node is serving requests, otherwise 0.";
         BUILD_INFO = Gauge "raftsman_build_info" ["version", "commit"]
             "Always 1. The labels are the version of Raftsman and the git commit of the build, if known.";
+        CLUSTER_INFO = Gauge "raftsman_cluster_info" ["raftsman_cluster_id"]
+            "Always 1. The label is the cluster ID. Absent until the node has reached an active controller.";
         PANICS = Counter "raftsman_contained_panics_total" []
             "Panics that failed a request or connection without stopping the node. Should be 0; search the log for \
              `panicked at`.";
