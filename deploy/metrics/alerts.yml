@@ -1,30 +1,55 @@
 # Alerts for Prometheus. docs/metrics.md explains the metrics, and tests/cluster/alerts has test cases for each alert.
 #
-# Targets belong to the same cluster if they agree in the labels job, cluster, namespace and raftsman_cluster, all of
-# which may be absent. Every aggregation keeps these labels. A target is a node if its job is "raftsman", or if it has
-# reported raftsman_node_ready within a day.
+# Nodes belong to one cluster if they agree in the cluster ID that they report, and in the optional scrape label
+# raftsman_cluster. Alerts that need a view of the whole cluster decide by these two labels. A node whose ID is unknown
+# (it is new, or runs release 0.3.0) may belong to any cluster with its raftsman_cluster.
+#
+# Every alert keeps the scrape labels job, cluster, namespace and raftsman_cluster, so that it can be routed by them.
 groups:
   - name: raftsman
     rules:
+      # One series for each node's target, with the last cluster ID that it reported, also while it is down or starting.
+      # The value is the time of that report, or 0.
+      - record: raftsman:node
+        expr: >-
+          timestamp(raftsman_cluster_info)
+          or ignoring (raftsman_cluster_id) (
+            topk without (raftsman_cluster_id) (1, last_over_time(raftsman:node[1d]))
+            and ignoring (raftsman_cluster_id) (raftsman_node_ready or up == 0)
+          )
+          or ignoring (raftsman_cluster_id) 0 * (raftsman_node_ready or up{job="raftsman"})
+      - record: raftsman:node:responding
+        expr: raftsman:node unless ignoring (raftsman_cluster_id) up == 0
       - alert: RaftsmanClusterDown
-        expr: max by (job, cluster, namespace, raftsman_cluster) (up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d]))) == 0
+        expr: >-
+          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node)
+          unless on (raftsman_cluster, raftsman_cluster_id) (
+            raftsman:node:responding
+            or raftsman:node{raftsman_cluster_id=""} and on (raftsman_cluster) raftsman:node:responding
+          )
+          unless on (job, cluster, namespace, raftsman_cluster) raftsman:node:responding{raftsman_cluster_id=""}
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "No node of the cluster can be scraped"
-      # The match on instance omits raftsman_cluster, so that a cluster is not missing after it gets that label.
+      # A cluster is not missing if one of its targets remains with another raftsman_cluster or cluster ID.
       - alert: RaftsmanClusterMissing
         expr: >-
-          group by (job, cluster, namespace, raftsman_cluster) (last_over_time(raftsman_node_ready[1d]))
-          unless on (job, cluster, namespace, raftsman_cluster) (
-            up{job="raftsman"} or (last_over_time(raftsman_node_ready[1d]) and on (job, cluster, namespace, instance) up)
+          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (
+            last_over_time(raftsman:node{raftsman_cluster_id!=""}[1d])
+            or on (raftsman_cluster) last_over_time(raftsman_node_ready[1d])
+          )
+          unless on (raftsman_cluster, raftsman_cluster_id) (
+            raftsman:node
+            or (last_over_time(raftsman:node[1d]) or last_over_time(raftsman_node_ready[1d]))
+            and on (job, cluster, namespace, instance) raftsman:node
           )
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"
       - alert: RaftsmanNoTargets
-        expr: absent(up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d])))
+        expr: absent(raftsman:node)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -33,17 +58,29 @@ groups:
       # down or not ready report no role and have their own alerts, so they count as present.
       - alert: RaftsmanNodeMissing
         expr: >-
-          max by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activebrokercount + kafka_controller_kafkacontroller_fencedbrokercount)
-          > count by (job, cluster, namespace, raftsman_cluster) (kafka_server_kafkaserver_brokerstate or raftsman_node_ready == 0 or up == 0)
-          or
-          count by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount offset 1h)
-          > count by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount or raftsman_node_ready == 0 or up == 0)
+          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node)
+          and on (raftsman_cluster, raftsman_cluster_id) (
+            max by (raftsman_cluster, raftsman_cluster_id) (
+              kafka_controller_kafkacontroller_activebrokercount + kafka_controller_kafkacontroller_fencedbrokercount
+              + ignoring (raftsman_cluster_id) group_right () 0 * raftsman:node
+            ) > sum by (raftsman_cluster, raftsman_cluster_id) (
+              raftsman:node ^ 0 and ignoring (raftsman_cluster_id) (kafka_server_kafkaserver_brokerstate or raftsman_node_ready == 0 or up == 0)
+              or 0 * raftsman:node
+            )
+            or count by (raftsman_cluster, raftsman_cluster_id) (
+              raftsman:node offset 1h and ignoring (raftsman_cluster_id) kafka_controller_kafkacontroller_activecontrollercount offset 1h
+            ) > sum by (raftsman_cluster, raftsman_cluster_id) (
+              raftsman:node ^ 0 and ignoring (raftsman_cluster_id) (kafka_controller_kafkacontroller_activecontrollercount or raftsman_node_ready == 0 or up == 0)
+              or 0 * raftsman:node
+            )
+          )
+          unless on (raftsman_cluster) (raftsman:node{raftsman_cluster_id=""} and on (raftsman_cluster) raftsman:node{raftsman_cluster_id!=""})
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"
       - alert: RaftsmanNodeDown
-        expr: (up{job="raftsman"} or (up and last_over_time(raftsman_node_ready[1d]))) == 0
+        expr: up == 0 and ignoring (raftsman_cluster_id) raftsman:node
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -54,18 +91,43 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
-      # The second operand supplies 0 if only brokers respond, because they do not report the metric.
+      # Applies to clusters that respond, and whose controllers were scraped within a day. An active controller of unknown
+      # ID counts for a cluster that knows of a leader. The last operand also works if relabeling defeats the matching.
       - alert: RaftsmanNoController
         expr: >-
-          (
-            sum by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount)
-            or 0 * group by (job, cluster, namespace, raftsman_cluster) (last_over_time(kafka_controller_kafkacontroller_activecontrollercount[1d]))
-            and on (job, cluster, namespace, raftsman_cluster) raftsman_node_ready
-          ) != 1
+          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node:responding)
+          and on (raftsman_cluster, raftsman_cluster_id) (
+            last_over_time(raftsman:node[1d])
+            and ignoring (raftsman_cluster_id) last_over_time(kafka_controller_kafkacontroller_activecontrollercount[1d])
+          )
+          unless on (raftsman_cluster, raftsman_cluster_id) (
+            raftsman:node and ignoring (raftsman_cluster_id) kafka_controller_kafkacontroller_activecontrollercount == 1
+            or raftsman:node{raftsman_cluster_id=""} and on (raftsman_cluster) kafka_controller_kafkacontroller_activecontrollercount == 1
+            or raftsman:node and ignoring (raftsman_cluster_id) kafka_server_raftmetrics_current_leader >= 0
+            and on (raftsman_cluster) (raftsman:node{raftsman_cluster_id=""} and ignoring (raftsman_cluster_id) kafka_controller_kafkacontroller_activecontrollercount == 1)
+          )
+          or on (raftsman_cluster) (
+            group by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount)
+            unless on (raftsman_cluster) kafka_controller_kafkacontroller_activecontrollercount == 1
+          )
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"
+      # Either clusters share an ID and hide each other's outages, or the nodes of a named cluster have formed two.
+      - alert: RaftsmanSeveralControllers
+        expr: >-
+          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node)
+          and on (raftsman_cluster, raftsman_cluster_id) count by (raftsman_cluster, raftsman_cluster_id) (
+            raftsman:node and ignoring (raftsman_cluster_id) kafka_controller_kafkacontroller_activecontrollercount == 1
+          ) > 1
+          or on (job, cluster, namespace, raftsman_cluster) sum by (job, cluster, namespace, raftsman_cluster) (
+            kafka_controller_kafkacontroller_activecontrollercount{raftsman_cluster!=""}
+          ) > 1
+        for: 10m  # after a restart of Prometheus, a relabeled target counts twice for five minutes
+        labels: {severity: warning}
+        annotations:
+          summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster"
       - alert: RaftsmanPartitionsOffline
         expr: max by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s

@@ -8,5 +8,5 @@ scrape_configs:
   - job_name: raftsman
     static_configs:
       - targets: ["node1:8080", "node2:8080", "node3:8080"]
-        # For several clusters, add an entry for each, with a label such as:
+        # For several clusters, add an entry for each, and name it:
         # labels: {raftsman_cluster: orders}

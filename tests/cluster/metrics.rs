@@ -26,10 +26,14 @@ const READ: i64 = 3;
 const AGE: Duration = Duration::from_secs(3_600);
 const ACTIVE_CONTROLLERS: &str = "kafka_controller_kafkacontroller_activecontrollercount ";
 const UNDER_REPLICATED: &str = "kafka_server_replicamanager_underreplicatedpartitions ";
-/// Labels that Prometheus adds.
-const ADDED: [&str; 5] = ["job", "cluster", "namespace", "raftsman_cluster", "instance"];
-/// The labels that identify a cluster.
-const CLUSTER_LABELS: &str = "job, cluster, namespace, raftsman_cluster";
+/// Labels that Prometheus or the recording rules add.
+const ADDED: [&str; 6] = ["job", "cluster", "namespace", "raftsman_cluster", "raftsman_cluster_id", "instance"];
+/// Aggregations that keep clusters apart: by scrape labels, by cluster ID, or within one target.
+const GROUPINGS: [&str; 3] = [
+    " by (job, cluster, namespace, raftsman_cluster",
+    " by (raftsman_cluster, raftsman_cluster_id",
+    " without (raftsman_cluster_id)",
+];
 
 /// The labels that each metric has, by its name.
 type Series = BTreeMap<String, BTreeSet<String>>;
@@ -39,6 +43,7 @@ fn metrics_show_the_backlog_and_match_the_dashboard_and_the_alerts() {
     let pages = pages_of_a_used_cluster();
     check_backlog(&pages);
     check_build_info(&pages[0]);
+    check_cluster_info(&pages);
     let series = series_of(&pages);
     for expression in expressions() {
         check_expression(&expression, &series);
@@ -87,13 +92,13 @@ fn every_alert_has_a_firing_and_a_silent_test_case() {
 
 #[test]
 fn no_query_aggregates_across_clusters() {
-    let grouping = format!(" by ({CLUSTER_LABELS}");
     for expression in expressions() {
         let code = without_values(&expression);
         let aggregations = words(&code).filter(|word| ["sum", "min", "max", "avg", "count", "topk"].contains(word));
         // `group` is also the name of a label.
         let expected = aggregations.count() + code.matches("group by (").count();
-        assert_eq!(code.matches(&grouping).count(), expected, "{expression} must aggregate{grouping})");
+        let groupings: usize = GROUPINGS.iter().map(|grouping| code.matches(grouping).count()).sum();
+        assert_eq!(groupings, expected, "{expression} must aggregate with one of {GROUPINGS:?}");
     }
 }
 
@@ -241,6 +246,13 @@ fn check_build_info(page: &str) {
     assert!(page.contains(&sample), "{sample} is not in {page}");
 }
 
+/// All nodes report the same cluster ID.
+fn check_cluster_info(pages: &[String]) {
+    let start = "raftsman_cluster_info{raftsman_cluster_id=\"";
+    let sample = pages[0].lines().find(|line| line.starts_with(start)).expect("the node reports its cluster");
+    assert!(pages.iter().all(|page| page.contains(sample)), "{sample} is not on every node");
+}
+
 fn file(name: &str) -> PathBuf {
     raftsman_testkit::repository().join("deploy/metrics").join(name)
 }
@@ -257,6 +269,9 @@ fn alert_test_files() -> Vec<PathBuf> {
 
 fn series_of(pages: &[String]) -> Series {
     let mut series = Series::from([("up".to_owned(), BTreeSet::new())]);
+    let alerts = std::fs::read_to_string(file("alerts.yml")).expect("the alerts are there");
+    let recorded = alerts.lines().filter_map(|line| line.trim().strip_prefix("- record: "));
+    series.extend(recorded.map(|name| (name.to_owned(), BTreeSet::new())));
     // Only nodes with TLS report this metric. `security/console.rs` checks its name and label.
     series.insert("raftsman_certificate_expiry_time_seconds".to_owned(), BTreeSet::from(["listener".to_owned()]));
     for line in pages.iter().flat_map(|page| page.lines()).filter(|line| !line.starts_with('#')) {
@@ -299,14 +314,14 @@ fn without_values(expression: &str) -> String {
 }
 
 fn words(code: &str) -> impl Iterator<Item = &str> {
-    code.split(|character: char| !character.is_ascii_alphanumeric() && character != '_')
+    code.split(|character: char| !character.is_ascii_alphanumeric() && !"_:".contains(character))
 }
 
 /// Checks that the metrics in an expression exist, with the labels that it uses.
 fn check_expression(expression: &str, series: &Series) {
     let code = without_values(expression);
     let is_metric =
-        |word: &&str| *word == "up" || ["kafka_", "raftsman_", "process_"].iter().any(|p| word.starts_with(p));
+        |word: &&str| *word == "up" || ["kafka_", "raftsman", "process_"].iter().any(|p| word.starts_with(p));
     let metrics: Vec<&str> = words(&code).filter(is_metric).filter(|word| !ADDED.contains(word)).collect();
     assert!(!metrics.is_empty(), "{expression} has no metric");
     let mut known: BTreeSet<&str> = ADDED.into();

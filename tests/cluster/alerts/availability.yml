@@ -4,26 +4,26 @@ tests:
   - name: all nodes of one cluster are down, and one node of another
     interval: 1m
     input_series:
-      - {series: 'up{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x4 0x5}
-      - {series: 'up{job="raftsman", namespace="a", instance="kafka-1"}', values: 1x4 0x5}
-      - {series: 'up{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x4 0x5}
-      - {series: 'up{job="raftsman", namespace="b", instance="kafka-1"}', values: 1x10}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 1x4 0x5}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-1"}', values: 1x4 0x5}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 1x4 0x5}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 1x10}
     alert_rule_test:
       - {eval_time: 5m, alertname: RaftsmanClusterDown, exp_alerts: []}
       - eval_time: 6m
         alertname: RaftsmanClusterDown
         exp_alerts:
-          - exp_labels: {severity: critical, job: raftsman, namespace: a}
+          - exp_labels: {severity: critical, job: raftsman, raftsman_cluster: a}
             exp_annotations: {summary: "No node of the cluster can be scraped"}
       - {eval_time: 5m, alertname: RaftsmanNodeDown, exp_alerts: []}
       - eval_time: 6m
         alertname: RaftsmanNodeDown
         exp_alerts:
-          - exp_labels: {severity: warning, job: raftsman, namespace: a, instance: kafka-0}
+          - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a, instance: kafka-0}
             exp_annotations: {summary: "kafka-0 is unreachable"}
-          - exp_labels: {severity: warning, job: raftsman, namespace: a, instance: kafka-1}
+          - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a, instance: kafka-1}
             exp_annotations: {summary: "kafka-1 is unreachable"}
-          - exp_labels: {severity: warning, job: raftsman, namespace: b, instance: kafka-0}
+          - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: b, instance: kafka-0}
             exp_annotations: {summary: "kafka-0 is unreachable"}
       - {eval_time: 10m, alertname: RaftsmanClusterMissing, exp_alerts: []}
 
@@ -72,13 +72,15 @@ tests:
     input_series:
       - {series: 'up{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x4 stale}
       - {series: 'raftsman_node_ready{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x4 stale}
+      - {series: 'raftsman_cluster_info{job="raftsman", namespace="a", instance="kafka-0", raftsman_cluster_id="A"}', values: 1x4 stale}
       - {series: 'up{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x10}
       - {series: 'raftsman_node_ready{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x10}
+      - {series: 'raftsman_cluster_info{job="raftsman", namespace="b", instance="kafka-0", raftsman_cluster_id="B"}', values: 1x10}
     alert_rule_test:
       - eval_time: 7m
         alertname: RaftsmanClusterMissing
         exp_alerts:
-          - exp_labels: {severity: critical, job: raftsman, namespace: a}
+          - exp_labels: {severity: critical, job: raftsman, namespace: a, raftsman_cluster_id: A}
             exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
 
   - name: only another product is scraped
@@ -96,37 +98,44 @@ tests:
   - name: a registered broker has no target, and in another cluster its target is down
     interval: 1m
     input_series:
-      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 2x4 1x10}
-      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 0x4 1x10}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="a", instance="kafka-0"}', values: 3x15}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="a", instance="kafka-1"}', values: 3x4 stale}
-      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", namespace="b", instance="kafka-0"}', values: 2x4 1x10}
-      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", namespace="b", instance="kafka-0"}', values: 0x4 1x10}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="b", instance="kafka-0"}', values: 3x15}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="b", instance="kafka-1"}', values: 3x4 stale}
-      - {series: 'up{job="raftsman", namespace="b", instance="kafka-1"}', values: 1x4 0x10}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 2x4 1x10}
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 0x4 1x10}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 3x15}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", raftsman_cluster="a", instance="kafka-1"}', values: 3x4 stale}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 2x4 1x10}
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 0x4 1x10}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 3x15}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 3x4 stale}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 1x4 0x10}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 1x15}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-1"}', values: 1x4 stale}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 1x15}
     alert_rule_test:
       - {eval_time: 9m, alertname: RaftsmanNodeMissing, exp_alerts: []}
       - eval_time: 10m
         alertname: RaftsmanNodeMissing
         exp_alerts:
-          - exp_labels: {severity: warning, job: raftsman, namespace: a}
+          - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a}
             exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
 
   - name: a dedicated controller has lost its target, and in another cluster it is starting
     interval: 1m
     input_series:
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x80}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="a", instance="kafka-1"}', values: 0x69 stale}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x80}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="b", instance="kafka-1"}', values: 0x69 stale}
-      - {series: 'raftsman_node_ready{job="raftsman", namespace="b", instance="kafka-1"}', values: 1x69 0x10}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 1x80}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", raftsman_cluster="a", instance="kafka-1"}', values: 0x69 stale}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 1x80}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 0x69 stale}
+      - {series: 'raftsman_node_ready{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 1x69 0x10}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-0"}', values: 1x80}
+      - {series: 'up{job="raftsman", raftsman_cluster="a", instance="kafka-1"}', values: 1x69 stale}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-0"}', values: 1x80}
+      - {series: 'up{job="raftsman", raftsman_cluster="b", instance="kafka-1"}', values: 1x80}
     alert_rule_test:
       - {eval_time: 74m, alertname: RaftsmanNodeMissing, exp_alerts: []}
       - eval_time: 75m
         alertname: RaftsmanNodeMissing
         exp_alerts:
-          - exp_labels: {severity: warning, job: raftsman, namespace: a}
+          - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a}
             exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
 
   - name: a node is not ready
@@ -145,20 +154,21 @@ tests:
   - name: one cluster has no active controller, which the other's does not hide
     interval: 1m
     input_series:
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="a", instance="kafka-0"}', values: 1x4 0x5}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="b", instance="kafka-0"}', values: 1x10}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{raftsman_cluster="a", instance="kafka-0"}', values: 1x4 0x5}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{raftsman_cluster="b", instance="kafka-0"}', values: 1x10}
     alert_rule_test:
       - {eval_time: 5m, alertname: RaftsmanNoController, exp_alerts: []}
       - eval_time: 6m
         alertname: RaftsmanNoController
         exp_alerts:
-          - exp_labels: {severity: critical, namespace: a}
+          - exp_labels: {severity: critical, raftsman_cluster: a}
             exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
 
   - name: all dedicated controllers are down, and the brokers respond
     interval: 1m
     input_series:
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="a", instance="controller-0"}', values: 1x4 stale}
+      - {series: 'raftsman_node_ready{namespace="a", instance="controller-0"}', values: 1x4 stale}
       - {series: 'raftsman_node_ready{namespace="a", instance="kafka-0"}', values: 1x30}
     alert_rule_test:
       - {eval_time: 5m, alertname: RaftsmanNoController, exp_alerts: []}

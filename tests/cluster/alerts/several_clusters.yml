@@ -6,12 +6,14 @@ tests:
     input_series:
       - {series: 'up{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="raftsman", namespace="a", instance="kafka-0", raftsman_cluster_id="A"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="a", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", namespace="a", instance="kafka-0"}', values: 0x30}
       - {series: 'up{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="raftsman", namespace="b", instance="kafka-0", raftsman_cluster_id="B"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", namespace="b", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", namespace="b", instance="kafka-0"}', values: 1x30}
@@ -42,12 +44,14 @@ tests:
     input_series:
       - {series: 'up{job="raftsman", cluster="a", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="raftsman", cluster="a", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="raftsman", cluster="a", instance="kafka-0", raftsman_cluster_id="A"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", cluster="a", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", cluster="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", cluster="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", cluster="a", instance="kafka-0"}', values: 0x30}
       - {series: 'up{job="raftsman", cluster="b", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="raftsman", cluster="b", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="raftsman", cluster="b", instance="kafka-0", raftsman_cluster_id="B"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", cluster="b", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", cluster="b", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", cluster="b", instance="kafka-0"}', values: 1x30}
@@ -60,12 +64,14 @@ tests:
     input_series:
       - {series: 'up{job="a", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="a", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="a", instance="kafka-0", raftsman_cluster_id="A"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="a", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="a", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="a", instance="kafka-0"}', values: 0x30}
       - {series: 'up{job="b", instance="kafka-0"}', values: 1x30}
       - {series: 'raftsman_node_ready{job="b", instance="kafka-0"}', values: 1x30}
+      - {series: 'raftsman_cluster_info{job="b", instance="kafka-0", raftsman_cluster_id="B"}', values: 1x30}
       - {series: 'kafka_server_kafkaserver_brokerstate{job="b", instance="kafka-0"}', values: 3x30}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="b", instance="kafka-0"}', values: 1x30}
       - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="b", instance="kafka-0"}', values: 1x30}

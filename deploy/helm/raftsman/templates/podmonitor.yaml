@@ -20,8 +20,8 @@ spec:
       relabelings:
         # The alerts of deploy/metrics expect this job.
         - {action: replace, targetLabel: job, replacement: raftsman}
-        # Separates releases in one namespace. The label `cluster` commonly names the Kubernetes cluster.
-        - {action: replace, targetLabel: raftsman_cluster, replacement: {{ quote .Release.Name }}}
+        # Names the cluster in alerts and the dashboard. The label `cluster` commonly names the Kubernetes cluster.
+        - {action: replace, targetLabel: raftsman_cluster, replacement: {{ printf "%s/%s" .Release.Namespace .Release.Name | quote }}}
         # Unlike its address, a pod's name outlasts a restart.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 {{- end }}
