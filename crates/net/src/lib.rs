@@ -38,6 +38,8 @@ mod stream;
 #[cfg(test)]
 mod tests;
 mod threads;
+pub mod tick;
+mod timer;
 
 pub use close::CloseReason;
 pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
@@ -50,7 +52,7 @@ pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, 
 pub use exchange::{Exchange, ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions, versions_request};
 pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol, SecurityProtocol};
-pub use liveness::ping_interval;
+pub use liveness::KeepAlive;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use platform::OptionalCalls;
 pub use provisional::ProvisionalAuth;
@@ -62,3 +64,4 @@ pub use root_cause::root_cause;
 pub use sasl::{KeySource, SaslServer, SaslSettings};
 pub use stream::Stream;
 pub use threads::NetworkThreads;
+pub use timer::Timer;

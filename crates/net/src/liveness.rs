@@ -12,69 +12,116 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, Sleep, sleep_until};
+use tokio::time::Instant;
 
-/// The shortest time for which a connection is idle before a ping is sent.
-pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// The HTTP/2 keep-alive timeout, set so high that it is effectively off. [`Liveness`] detects dead peers instead.
-pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
+use crate::Timer;
+use crate::tick::next_tick;
+
 /// How often a node that is only receiving sends a [`RECEIPT`] to show that it is alive. The interval is longer than
 /// the default broker heartbeat interval, so a connection that regularly sends heartbeat responses needs no receipts.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
+/// A message that arrives within this time needs no [`RECEIPT`], because its response usually follows at once.
+const SHORT_MESSAGE: Duration = Duration::from_millis(20);
 /// The frame that shows a sending peer that this process is alive. It is empty and has an unassigned type, which every
 /// HTTP/2 implementation ignores (RFC 9113, section 5.5).
 const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
+/// A PING frame (RFC 9113, section 6.7). The HTTP/2 library ignores the response.
+const PING: &[u8] = &[0, 0, 8, 6, 0, 0, 0, 0, 0, /* payload */ 0, 0, 0, 0, 0, 0, 0, 0];
 /// The maximum number of bytes that are buffered before the HTTP/2 library reads them.
 const MAX_READ_AHEAD: usize = 1 << 20;
+/// The least time between two postponements of the timer on a busy connection.
+const POSTPONE_INTERVAL: Duration = Duration::from_millis(100);
+/// The bounds of the time for which a peer may still respond when this process resumes from a pause.
+const MAX_GRACE: Duration = Duration::from_secs(2);
+const GRACE_BELOW_LIMIT: Duration = Duration::from_millis(500);
 
-/// Returns the ping interval for a connection that fails after `silence_limit` without incoming bytes. The ping is sent
-/// as late as possible, two seconds before the limit, because each ping wakes both nodes. The interval is at least
-/// `PING_INTERVAL`.
-pub fn ping_interval(silence_limit: Duration) -> Duration {
-    silence_limit.saturating_sub(Duration::from_secs(2)).max(PING_INTERVAL)
+/// When a connection without incoming bytes is pinged, and when it fails.
+#[derive(Debug, Clone, Copy)]
+pub struct KeepAlive {
+    pub silence_limit: Duration,
+    /// The longest silence before a ping. The ping goes out at the previous tick of this period, so that the idle
+    /// connections of a thread share one wake-up.
+    pub ping_interval: Duration,
+    /// The shortest silence before a ping. It should exceed the gaps in the connection's regular traffic.
+    pub min_idle: Duration,
+}
+
+impl KeepAlive {
+    /// Pings after three quarters of `ping_interval` at the earliest.
+    pub fn new(silence_limit: Duration, ping_interval: Duration) -> KeepAlive {
+        KeepAlive { silence_limit, ping_interval, min_idle: ping_interval * 3 / 4 }
+    }
+
+    fn ping_at(self, last_read: Instant) -> Instant {
+        next_tick(last_read, self.ping_interval).max(last_read + self.min_idle)
+    }
+
+    /// A late ping means that this process was paused, so the peer still gets time to respond.
+    fn fails_at(self, last_read: Instant, pinged_at: Instant) -> Instant {
+        let grace = self.silence_limit.saturating_sub(GRACE_BELOW_LIMIT).min(MAX_GRACE);
+        (last_read + self.silence_limit).max(pinged_at + grace)
+    }
+}
+
+/// The keep-alive of an ordinary client with this silence limit.
+impl From<Duration> for KeepAlive {
+    fn from(silence_limit: Duration) -> KeepAlive {
+        KeepAlive::new(silence_limit, Duration::from_millis(500))
+    }
 }
 
 /// Wraps the socket of an HTTP/2 connection to detect a dead peer: reads and writes fail once nothing has arrived for
-/// the silence limit. The HTTP/2 library must be configured to ping every [`ping_interval`].
+/// the silence limit. The HTTP/2 library's own keep-alive stays off, because it pings even while the peer's pings
+/// arrive, and its timer wakes the thread even on a busy connection.
 ///
-/// The empty `RECEIPT` frames are written only when the socket is flushed. The `h2` crate flushes after each read, and
+/// `PING` and `RECEIPT` frames are written only when the socket is flushed. The `h2` crate flushes after each read, and
 /// never in the middle of a frame.
 pub struct Liveness<S> {
     socket: S,
-    silence_limit: Duration,
+    keep_alive: KeepAlive,
     last_read: Instant,
     last_write: Instant,
-    timer: Pin<Box<Sleep>>,
-    /// Whether the timer is waiting for a ping response. The wait is measured from when this process notices that the
-    /// connection is idle, not from the last read. So after a pause of this process, the peer still has time to
-    /// respond.
+    /// The first read since `last_write`, if `last_read` is later than that.
+    first_read: Instant,
+    /// Whether the next write has already waited for the rest of its message.
+    has_yielded: bool,
+    timer: Timer,
+    postponed_at: Instant,
+    /// Whether the timer is waiting for a ping response.
     awaits_response: bool,
+    is_ping_due: bool,
     read_ahead: BytesMut,
-    /// The bytes of a [`RECEIPT`] frame, which tells the peer that this process is alive, that are still to be written.
-    receipt: &'static [u8],
+    /// The bytes of a [`PING`] or [`RECEIPT`] frame that are still to be written.
+    own_frame: &'static [u8],
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
-    /// Wraps a socket, so that reads and writes fail after `silence_limit` without incoming bytes. That time includes
-    /// the [`ping_interval`] before the ping is sent.
-    pub fn new(socket: S, silence_limit: Duration) -> Liveness<S> {
+    pub fn new(socket: S, keep_alive: KeepAlive) -> Liveness<S> {
         let now = Instant::now();
         Liveness {
             socket,
-            silence_limit,
+            keep_alive,
             last_read: now,
             last_write: now,
-            timer: Box::pin(sleep_until(now + ping_interval(silence_limit))),
+            first_read: now,
+            has_yielded: false,
+            timer: Timer::at(keep_alive.ping_at(now)),
+            postponed_at: now,
             awaits_response: false,
+            is_ping_due: false,
             read_ahead: BytesMut::new(),
-            receipt: &[],
+            own_frame: &[],
         }
     }
 
     fn bytes_arrived(&mut self) {
-        self.last_read = Instant::now();
-        if std::mem::take(&mut self.awaits_response) {
-            self.timer.as_mut().reset(self.last_read + ping_interval(self.silence_limit));
+        let before = std::mem::replace(&mut self.last_read, Instant::now());
+        if before <= self.last_write {
+            self.first_read = self.last_read;
+        }
+        if std::mem::take(&mut self.awaits_response) || self.last_read >= self.postponed_at + POSTPONE_INTERVAL {
+            (self.postponed_at, self.is_ping_due) = (self.last_read, false);
+            self.timer = Timer::at(self.keep_alive.ping_at(self.last_read));
         }
     }
 
@@ -84,17 +131,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             return polled;
         }
         loop {
-            ready!(self.timer.as_mut().poll(cx));
+            ready!(Pin::new(&mut self.timer).poll(cx));
             self.read_waiting_bytes(cx)?;
             let now = Instant::now();
-            let idle_at = self.last_read + ping_interval(self.silence_limit);
-            if now < idle_at {
-                self.timer.as_mut().reset(idle_at);
+            let ping_at = self.keep_alive.ping_at(self.last_read);
+            if now < ping_at {
+                self.timer = Timer::at(ping_at);
             } else if std::mem::replace(&mut self.awaits_response, true) {
-                let silence = format!("it has sent nothing for {:?}", self.silence_limit);
+                let silence = format!("it has sent nothing for {:?}", self.keep_alive.silence_limit);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, silence)));
             } else {
-                self.timer.as_mut().reset(now + self.silence_limit.saturating_sub(ping_interval(self.silence_limit)));
+                self.is_ping_due = true;
+                self.timer = Timer::at(self.keep_alive.fails_at(self.last_read, now));
             }
         }
     }
@@ -115,12 +163,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         Ok(())
     }
 
-    fn poll_receipt(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        while !self.receipt.is_empty() {
-            let polled = Pin::new(&mut self.socket).poll_write(cx, self.receipt);
+    fn poll_own_frame(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.own_frame.is_empty() {
+            let polled = Pin::new(&mut self.socket).poll_write(cx, self.own_frame);
             match ready!(self.note_write(cx, polled))? {
                 0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
-                written => self.receipt = &self.receipt[written..],
+                written => self.own_frame = &self.own_frame[written..],
             }
         }
         Poll::Ready(Ok(()))
@@ -132,6 +180,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
         self.unless_silent(cx, polled)
     }
+}
+
+/// Whether the bytes look like one HEADERS frame of a stream that continues (RFC 9113, section 6.2).
+fn is_lone_headers_frame(bytes: &[u8]) -> bool {
+    matches!(bytes, [0, 0, length, 1, 4, _, _, _, _, payload @ ..] if payload.len() == usize::from(*length))
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Liveness<S> {
@@ -160,7 +213,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Liveness<S> {
         cx: &mut Context<'_>,
         bufs: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        ready!(self.poll_receipt(cx))?;
+        ready!(self.poll_own_frame(cx))?;
+        // hyper flushes a request's headers before it polls the body. After a yield, both go out in one packet, and the
+        // peer wakes once.
+        self.has_yielded = !self.has_yielded && matches!(bufs, [only] if is_lone_headers_frame(only));
+        if self.has_yielded {
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         let polled = Pin::new(&mut self.socket).poll_write_vectored(cx, bufs);
         self.note_write(cx, polled)
     }
@@ -170,10 +230,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Liveness<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.receipt.is_empty() && self.last_read >= self.last_write + RECEIPT_INTERVAL {
-            self.receipt = RECEIPT;
+        ready!(self.poll_own_frame(cx))?;
+        if std::mem::take(&mut self.is_ping_due) {
+            self.own_frame = PING;
+        } else if self.last_read >= (self.last_write + RECEIPT_INTERVAL).max(self.first_read + SHORT_MESSAGE) {
+            self.own_frame = RECEIPT;
         }
-        ready!(self.poll_receipt(cx))?;
+        ready!(self.poll_own_frame(cx))?;
         let polled = Pin::new(&mut self.socket).poll_flush(cx);
         self.unless_silent(cx, polled)
     }
@@ -243,7 +306,7 @@ mod tests {
             Ok::<_, Infallible>(Response::new(large_body()))
         });
         tokio::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service), Duration::from_secs(2)));
-        let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT)));
+        let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT.into())));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let endpoint = crate::endpoint("127.0.0.1:1").unwrap().max_frame_size(1 << 20);
         let channel = endpoint.connect_with_connector(connector).await.unwrap();
@@ -259,9 +322,38 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn pings_keep_an_idle_connection_open_if_the_peer_sends_none() {
+        let (client, server) = duplex(1000);
+        let service = hyper::service::service_fn(|_| async { Ok::<_, Infallible>(Response::new(Body::empty())) });
+        let builder = hyper::server::conn::http2::Builder::new(hyper_util::rt::TokioExecutor::new());
+        tokio::spawn(builder.serve_connection(TokioIo::new(server), service));
+        let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT.into())));
+        let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
+        let channel = crate::endpoint("127.0.0.1:1").unwrap().connect_with_connector(connector).await.unwrap();
+        sleep(2 * LIMIT).await;
+        channel.oneshot(Request::new(Body::empty())).await.unwrap();
+    }
+
+    #[test]
+    fn idle_connections_converge_on_one_tick_and_never_ping_late() {
+        let keep_alive = KeepAlive::from(LIMIT);
+        for phase in (0..500).step_by(7) {
+            let mut last_read = Instant::now() + Duration::from_millis(phase);
+            let mut pinged_at = last_read;
+            for _ in 0..6 {
+                pinged_at = keep_alive.ping_at(last_read);
+                assert!((keep_alive.min_idle..=keep_alive.ping_interval).contains(&(pinged_at - last_read)));
+                assert_eq!(keep_alive.fails_at(last_read, pinged_at), last_read + LIMIT);
+                last_read = pinged_at + Duration::from_millis(3);
+            }
+            assert_eq!(next_tick(pinged_at, keep_alive.ping_interval), pinged_at + keep_alive.ping_interval);
+        }
+    }
+
+    #[tokio::test]
     async fn a_frozen_peer_is_noticed_by_readers_and_by_blocked_writers() {
         let ((one, _frozen), (other, _frozen_too)) = (duplex(100), duplex(100));
-        let (mut reader, mut writer) = (Liveness::new(one, LIMIT), Liveness::new(other, LIMIT));
+        let (mut reader, mut writer) = (Liveness::new(one, LIMIT.into()), Liveness::new(other, LIMIT.into()));
         let (read, written) = tokio::join!(reader.read_u8(), writer.write_all(&[0; 1000]));
         assert_eq!([read.unwrap_err().kind(), written.unwrap_err().kind()], [io::ErrorKind::TimedOut; 2]);
     }
@@ -269,7 +361,7 @@ mod tests {
     #[tokio::test]
     async fn a_pause_of_this_side_does_not_count_as_silence() {
         let (near, _far) = duplex(100);
-        let mut socket = Liveness::new(near, LIMIT);
+        let mut socket = Liveness::new(near, LIMIT.into());
         sleep(LIMIT).await;
         assert!(timeout(Duration::ZERO, socket.read_u8()).await.is_err(), "the peer has time to answer a ping");
     }

@@ -3,14 +3,14 @@ use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::{Request, Response};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::service::TowerToHyperService;
 use raftsman_types::Caller;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
 
-use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
+use crate::liveness::{KeepAlive, Liveness};
 
 /// The gRPC services of the inter-broker listener.
 pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::body::Body>, Infallible>;
@@ -19,6 +19,8 @@ pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::bo
 /// partitions concurrently.
 const WINDOW_BYTES: u32 = 4 << 20;
 const MAX_STREAMS: u32 = 256;
+/// Longer than the interval of the clients' pings, so that only one side of an idle connection pings.
+const PING_AFTER: Duration = Duration::from_millis(750);
 
 /// Serves HTTP/2 on a connection until it ends.
 pub(crate) async fn serve_grpc<S>(
@@ -34,14 +36,12 @@ where
         request.extensions_mut().insert(caller.clone());
         request
     });
+    let keep_alive = KeepAlive { silence_limit, ping_interval: PING_AFTER, min_idle: PING_AFTER };
     hyper::server::conn::http2::Builder::new(TokioExecutor::new())
-        .timer(TokioTimer::new())
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(2 * WINDOW_BYTES)
         .max_frame_size(64 << 10)
         .max_concurrent_streams(MAX_STREAMS)
-        .keep_alive_interval(PING_INTERVAL)
-        .keep_alive_timeout(PING_TIMEOUT)
-        .serve_connection(TokioIo::new(Liveness::new(socket, silence_limit)), TowerToHyperService::new(service))
+        .serve_connection(TokioIo::new(Liveness::new(socket, keep_alive)), TowerToHyperService::new(service))
         .await
 }

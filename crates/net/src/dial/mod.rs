@@ -25,7 +25,7 @@ pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Provider, ProviderTimeouts};
 pub use self::tokens::TokenSource;
 use crate::handshake_threads::HandshakeThreads;
-use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
+use crate::liveness::{KeepAlive, Liveness};
 use crate::log_rate::log_failed_dial;
 use crate::runtime::BoxFuture;
 use crate::stream::Stream;
@@ -103,11 +103,12 @@ type Socket = TokioIo<Liveness<Stream>>;
 type Connecting = Pin<Box<dyn Future<Output = io::Result<Socket>> + Send>>;
 
 /// Returns a connector for a gRPC [`endpoint`]. It works like [`connect`], but has built-in timeouts. A connection
-/// fails when nothing has arrived on it for `silence_limit`.
+/// fails when nothing has arrived on it for the silence limit of `keep_alive`.
 pub fn connector(
-    silence_limit: Duration,
+    keep_alive: impl Into<KeepAlive>,
     security: Security,
 ) -> impl Service<Uri, Response = Socket, Error = io::Error, Future = Connecting> + Clone {
+    let keep_alive: KeepAlive = keep_alive.into();
     service_fn(move |uri: Uri| -> Connecting {
         let security = security.clone();
         Box::pin(async move {
@@ -122,7 +123,7 @@ pub fn connector(
                     |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake or SASL authentication timed out");
                 stream = timeout(AUTHENTICATION_TIMEOUT, establishing).await.map_err(late)??;
             }
-            Ok(TokioIo::new(Liveness::new(stream, silence_limit)))
+            Ok(TokioIo::new(Liveness::new(stream, keep_alive)))
         })
     })
 }
@@ -132,11 +133,7 @@ pub fn connector(
 /// # Errors
 /// `address` is invalid.
 pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
-    Ok(Endpoint::from_shared(format!("http://{address}"))?
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(PING_INTERVAL)
-        .keep_alive_timeout(PING_TIMEOUT)
-        .keep_alive_while_idle(true))
+    Ok(Endpoint::from_shared(format!("http://{address}"))?.tcp_nodelay(true))
 }
 
 /// `host:port`, with brackets around an IPv6 address.

@@ -20,7 +20,6 @@ use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
 use crate::listener_security::ListenerSecurity;
-use crate::liveness::{PING_TIMEOUT, ping_interval};
 use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
@@ -72,8 +71,6 @@ pub async fn serve_controller(
     let accepting = acceptor.run(ControllerProtocol { limiter, servers: Servers { grpc, kafka }, new: JoinSet::new() });
     let serving = tonic::transport::Server::builder()
         .max_concurrent_streams(MAX_STREAMS)
-        .http2_keepalive_interval(Some(ping_interval(super::controller_connection::SILENCE_LIMIT)))
-        .http2_keepalive_timeout(Some(PING_TIMEOUT))
         .add_routes(routes)
         .serve_with_incoming(UnboundedReceiverStream::new(connections));
     tokio::select! {

@@ -8,14 +8,15 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 use tonic::transport::server::Connected;
 
-use crate::liveness::Liveness;
+use crate::liveness::{KeepAlive, Liveness};
 use crate::stream::Stream;
 
 /// How many bytes a peer must send before the handshake timeout: the HTTP/2 preface and the header of the SETTINGS
 /// frame. After that, keep-alive pings detect an unresponsive peer.
 const BEGINNING_BYTES: usize = 24 + 9;
 /// How long a gRPC peer may be unresponsive before the controller closes its connection.
-pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(4);
+const SILENCE_LIMIT: Duration = Duration::from_secs(4);
+const PING_AFTER: Duration = Duration::from_secs(2);
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
 pub(super) struct GrpcConnection {
@@ -36,7 +37,10 @@ impl GrpcConnection {
     /// Wraps a stream in a connection that fails if the peer has not started HTTP/2 by `until`.
     pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
         let until = Box::pin(tokio::time::sleep_until(until));
-        let stream = Liveness::new(stream, SILENCE_LIMIT);
+        let stream = Liveness::new(
+            stream,
+            KeepAlive { silence_limit: SILENCE_LIMIT, ping_interval: PING_AFTER, min_idle: PING_AFTER },
+        );
         GrpcConnection {
             stream,
             caller,

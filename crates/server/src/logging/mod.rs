@@ -91,7 +91,7 @@ pub fn start(level: Option<&str>, default: &str) {
         always(Level::WARN, &format!("log level {wanted:?} is not understood ({error}): using {default}"));
         default.to_owned()
     });
-    let filter = EnvFilter::new(directives(wanted));
+    let filter = without_ping_responses(EnvFilter::new(directives(wanted)));
     let subscriber = tracing_subscriber::fmt()
         // It would report them with `eprintln!`, which panics if the log's disk is full or its
         // reader is gone.
@@ -101,11 +101,17 @@ pub fn start(level: Option<&str>, default: &str) {
         .with_writer(std::io::stderr)
         .with_filter_reloading();
     let handle = subscriber.reload_handle();
-    let reload = move |filter: EnvFilter| handle.reload(filter).map_err(|error| error.to_string());
+    let reload =
+        move |filter: EnvFilter| handle.reload(without_ping_responses(filter)).map_err(|error| error.to_string());
     // This fails if a subscriber was set before, as in tests that start several nodes.
     if subscriber.try_init().is_ok() {
         let _ = LOGGERS.set(Arc::new(ProcessLoggers::new(wanted, Box::new(reload))));
     }
+}
+
+/// `h2` would warn of each response to a ping, because `raftsman_net` writes the pings itself.
+fn without_ping_responses(filter: EnvFilter) -> EnvFilter {
+    filter.add_directive("h2::proto::ping_pong=off".parse().expect("the directive is valid"))
 }
 
 /// Validates a level or a filter in `RUST_LOG` syntax, and translates log4j's level names.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::{FutureExt, Shared};
 use parking_lot::Mutex;
 use raftsman_net::runtime::{BoxFuture, boxed};
-use raftsman_net::{Security, root_cause};
+use raftsman_net::{KeepAlive, Security, root_cause};
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 
@@ -18,6 +18,8 @@ use super::timers::Timers;
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// How long after its start a failed attempt to connect is still reported. It exceeds the timeouts of connecting.
 const ERROR_LIFETIME: Duration = Duration::from_secs(6);
+/// A multiple of the default heartbeat interval, so that pings go out when the thread is awake anyway.
+const PING_INTERVAL: Duration = Duration::from_millis(400);
 
 type Connecting = Shared<BoxFuture<'static, Result<Channel, String>>>;
 
@@ -65,13 +67,18 @@ impl Channels {
     }
 
     fn connect(&self, purpose: Purpose, address: String) -> Connecting {
-        let is_forwarding = purpose == Purpose::Forwarding;
-        let silence_limit = if is_forwarding { FORWARDING_SILENCE_LIMIT } else { self.timers.silence_limit() };
-        let connector = raftsman_net::connector(silence_limit, self.security.clone());
+        let with_heartbeats =
+            |silence_limit| KeepAlive { silence_limit, ping_interval: PING_INTERVAL, min_idle: PING_INTERVAL / 3 };
+        let keep_alive = match purpose {
+            Purpose::Session => KeepAlive::from(self.timers.silence_limit()),
+            Purpose::Forwarding => with_heartbeats(FORWARDING_SILENCE_LIMIT),
+            Purpose::Watch | Purpose::Requests => with_heartbeats(self.timers.silence_limit()),
+        };
+        let connector = raftsman_net::connector(keep_alive, self.security.clone());
         let connecting = boxed(async move {
             let endpoint =
                 raftsman_net::endpoint(&address).map_err(|e| format!("{address} is not a valid address: {e}"))?;
-            let connected = endpoint.keep_alive_while_idle(!is_forwarding).connect_with_connector(connector).await;
+            let connected = endpoint.connect_with_connector(connector).await;
             connected.map_err(|error| format!("{address}: {}", root_cause(&error)))
         });
         let connecting = connecting.shared();

@@ -2,13 +2,14 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use raftsman_net::{Security, Stream, connector, endpoint, ping_interval};
+use raftsman_net::{KeepAlive, Security, Stream, connector, endpoint};
 use raftsman_rpc::raft::raft_client::RaftClient;
 use tokio::io::AsyncReadExt;
 use tonic::Status;
 use tonic::transport::Channel;
 
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
+const PING_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a new connection must stay open before the peer is considered alive.
 const LIVENESS_WINDOW: Duration = Duration::from_millis(50);
 /// The size limit of a message between controllers. Log entries and snapshot chunks normally have at most 256 KiB, but
@@ -17,8 +18,8 @@ pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// Creates a gRPC channel to `address`, which connects on first use.
 fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
-    let endpoint = endpoint(address)?.http2_keep_alive_interval(ping_interval(SILENCE_LIMIT));
-    Ok(endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
+    let keep_alive = KeepAlive::new(SILENCE_LIMIT, PING_INTERVAL);
+    Ok(endpoint(address)?.connect_with_connector_lazy(connector(keep_alive, security.clone())))
 }
 
 fn client(channel: Channel) -> RaftClient<Channel> {
