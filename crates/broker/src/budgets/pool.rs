@@ -107,7 +107,7 @@ pub(crate) async fn follow_usage(state: Arc<BrokerState>, threads: Arc<NetworkTh
         let (requests, responses) = budgets.buffer_limits(config);
         threads.set_request_limit(requests);
         state.responses.set_limit(responses);
-        tokio::time::sleep(INTERVAL).await;
+        raftsman_net::tick::sleep_until_tick(INTERVAL).await;
     }
 }
 

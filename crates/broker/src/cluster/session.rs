@@ -3,13 +3,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerCondition, Generations, LogReport, MetadataImage};
+use raftsman_net::Timer;
+use raftsman_net::tick::next_tick;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
 use raftsman_rpc::{generations_to_pb, id_bytes};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinError;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
@@ -255,17 +257,21 @@ impl Session {
         mut stream: Heartbeats,
         mut replies: Streaming<BrokerHeartbeatReply>,
     ) -> StreamEnd {
-        let mut ticks = tokio::time::interval(self.heartbeat_interval);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut due = Instant::now();
+        let mut timer = (due, Timer::at(due));
         let mut images = self.cache.subscribe();
         let mut offline = self.broker_status.offline_directory_changes();
         let mut wants_shutdown = self.wants_shutdown.clone();
         let mut last_reply = Instant::now();
         let mut last_sent = Instant::now();
         loop {
+            if timer.0 != due {
+                timer = (due, Timer::at(due));
+            }
             let mut scheduling_delay = None;
             tokio::select! {
                 reply = replies.message() => {
+                    self.note_pause(due);
                     let reply = match reply {
                         Ok(Some(reply)) => reply,
                         Ok(None) => return broken(address, "the controller closed the session stream"),
@@ -280,20 +286,19 @@ impl Session {
                         continue;
                     }
                 }
-                due = ticks.tick() => {
+                () = &mut timer.1 => {
                     scheduling_delay = Some(due.elapsed());
-                    if due.elapsed() > self.session_timeout / 2 {
-                        // A tick this late means that this process was paused. Responses may be waiting unread, so
-                        // restart the response timeout.
+                    if self.note_pause(due) {
+                        // Responses may be waiting unread, so restart the response timeout.
                         last_reply = Instant::now();
-                        self.unconfirmed_pause = scheduling_delay;
                     }
+                    due = next_tick(Instant::now(), self.heartbeat_interval);
                 }
                 // A fenced broker reports each new metadata version immediately, to be unfenced once it catches up. An
                 // unfenced broker reports the version within `HURRIED_INTERVAL`, because controlled shutdowns of other
                 // brokers wait for the report.
                 Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced && !self.observer.has_log_reports() {
-                    ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
+                    due = due.min((last_sent + HURRIED_INTERVAL).max(Instant::now()));
                     continue;
                 },
                 Ok(()) = offline.changed() => {}
@@ -307,9 +312,16 @@ impl Session {
             }
             last_sent = Instant::now();
             if *wants_shutdown.borrow() {
-                ticks.reset_after(self.heartbeat_interval.min(HURRIED_INTERVAL));
+                due = last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL);
             }
         }
+    }
+
+    /// Returns whether the heartbeat that was `due` is so late that this process must have been paused.
+    fn note_pause(&mut self, due: Instant) -> bool {
+        let pause = Some(due.elapsed()).filter(|delay| *delay > self.session_timeout / 2);
+        self.unconfirmed_pause = pause.or(self.unconfirmed_pause);
+        pause.is_some()
     }
 
     fn on_response(

@@ -94,7 +94,10 @@ async fn exchange_regularly(state: &BrokerState) {
             }
         }
         was_outdated = is_outdated;
-        tokio::time::sleep(pause).await;
+        match pause {
+            EXCHANGE_INTERVAL => raftsman_net::tick::sleep_until_tick(pause).await,
+            _ => tokio::time::sleep(pause).await,
+        }
         pause = if status.knows_time() { EXCHANGE_INTERVAL } else { (pause * 5 / 4).min(EXCHANGE_INTERVAL) };
     }
 }

@@ -23,7 +23,7 @@ const MAX_REQUEST_BYTES: usize = 512 * 1024;
 impl ShareService {
     pub(crate) async fn report_progress_periodically(self, own_id: BrokerId) {
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            raftsman_net::tick::sleep_until_tick(INTERVAL).await;
             self.report_progress(own_id).await;
         }
     }

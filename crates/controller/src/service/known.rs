@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::ControllerLimiter;
-use tokio::time::{Instant, sleep, timeout};
+use raftsman_net::tick::sleep_until_tick;
+use tokio::time::{Instant, timeout};
 
 use crate::raft::Quorum;
 
@@ -27,7 +28,7 @@ pub(crate) async fn track_member_addresses(quorum: Arc<Quorum>, limiter: Arc<Con
         resolve(&hosts, &mut addresses, |known| limiter.know(known.values().flatten().copied())).await;
         let resolved_at = Instant::now();
         while resolved_at.elapsed() < RESOLVE_EVERY && quorum.hosts() == hosts {
-            sleep(LOOK_EVERY).await;
+            sleep_until_tick(LOOK_EVERY).await;
         }
     }
 }

@@ -4,8 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::tick::sleep_until_tick;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 
 use super::driver::Input;
 use crate::heartbeat::misses_brokers;
@@ -55,7 +56,7 @@ async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Rece
             }
             (allowed_at, backoff) = (Instant::now() + backoff, (2 * backoff).min(STRANDED_BACKOFF.1));
         }
-        sleep(STRANDED_INTERVAL).await;
+        sleep_until_tick(STRANDED_INTERVAL).await;
     }
 }
 
@@ -71,7 +72,9 @@ async fn repeat<F: Future<Output = Input>>(
         if inputs.send(survey().await).await.is_err() {
             return;
         }
-        // Ignore the result: both a change of the quorum and the end of the interval make the next query due.
-        let _ = timeout(interval, states.wait_for(|state| key(state) != surveyed)).await;
+        tokio::select! {
+            _ = states.wait_for(|state| key(state) != surveyed) => {}
+            () = sleep_until_tick(interval) => {}
+        }
     }
 }

@@ -2,6 +2,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_net::Timer;
 use raftsman_replication::{ControllerContact, FollowerConfirmation};
 use raftsman_types::MonotonicTime;
 use tokio::sync::Notify;
@@ -31,6 +32,8 @@ pub(crate) struct Contact {
     unclean_default: AtomicBool,
     /// Notified on each heartbeat response from a controller and each probe response from a follower.
     news: Notify,
+    /// Notified when `live_until` moves to an earlier time.
+    shortened: Notify,
 }
 
 impl Contact {
@@ -38,15 +41,19 @@ impl Contact {
         let rule = ControllerContact::new(now, session_timeout);
         let live_until = AtomicU64::new(micros(rule.live_until()));
         let unclean_default = AtomicBool::new(true);
-        Contact { rule: Mutex::new(rule), session_timeout, live_until, unclean_default, news: Notify::new() }
+        let (news, shortened) = (Notify::new(), Notify::new());
+        Contact { rule: Mutex::new(rule), session_timeout, live_until, unclean_default, news, shortened }
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut ControllerContact) -> T) -> T {
         let mut rule = self.rule.lock();
         let result = change(&mut rule);
         let live_until = if rule.is_deposed() { 0 } else { micros(rule.live_until()) };
-        self.live_until.store(live_until, Ordering::Release);
+        let before = self.live_until.swap(live_until, Ordering::AcqRel);
         drop(rule);
+        if live_until < before {
+            self.shortened.notify_waiters();
+        }
         self.news.notify_waiters();
         result
     }
@@ -149,6 +156,19 @@ impl Contact {
     /// Wakes the callers of [`wait_until`](Self::wait_until) after a follower has responded to a probe.
     pub fn on_probe_response(&self) {
         self.news.notify_waiters();
+    }
+
+    /// Waits until [`is_live`](Self::is_live) is false. Heartbeat responses do not wake the caller.
+    pub async fn wait_until_lost(&self, now: impl Fn() -> MonotonicTime) {
+        loop {
+            // A `Notified` receives `notify_waiters` from its creation on.
+            let shortened = self.shortened.notified();
+            let Some(left) = self.live_until.load(Ordering::Acquire).checked_sub(micros(now())) else { return };
+            tokio::select! {
+                () = shortened => {}
+                () = Timer::after(Duration::from_micros(left + 1)) => {}
+            }
+        }
     }
 
     /// Waits until `condition` holds. The condition is checked after each heartbeat or probe response, and

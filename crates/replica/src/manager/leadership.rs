@@ -27,7 +27,11 @@ impl ReplicaManager {
 
     /// Waits until [`is_in_contact`](Self::is_in_contact) equals `in_contact`.
     pub async fn wait_for_contact(&self, in_contact: bool) {
-        self.core().contact.wait_until(|| self.is_in_contact() == in_contact).await;
+        let core = self.core();
+        match in_contact {
+            true => core.contact.wait_until(|| self.is_in_contact()).await,
+            false => core.contact.wait_until_lost(|| core.now()).await,
+        }
     }
 
     /// Records that the controllers no longer know this broker's registration, so other brokers may lead its

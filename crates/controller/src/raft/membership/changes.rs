@@ -20,6 +20,7 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(4);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// How often the leader looks for voters to remove (see `remove_wrong_voters`). Each check sends requests to the other
 /// controllers.
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
@@ -215,7 +216,17 @@ impl Quorum {
                     compared = Some(Instant::now());
                 }
             }
-            sleep(CHECK_INTERVAL).await;
+            let membership = now.membership_config.membership();
+            if membership.get_joint_config().len() > 1 || membership.non_write_voter_ids().next().is_some() {
+                sleep(CHECK_INTERVAL).await;
+                continue;
+            }
+            // No change is pending, so the next round can wait until a heartbeat wakes the thread.
+            let due = Instant::now() + CHECK_INTERVAL;
+            let next = metrics.wait_for(|m| Instant::now() >= due || m.membership_config != now.membership_config);
+            if matches!(timeout(MAX_CHECK_INTERVAL, next).await, Ok(Err(_))) {
+                return;
+            }
         }
     }
 

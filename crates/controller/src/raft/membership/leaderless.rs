@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::tick::sleep_until_tick;
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::{CollectMap, WaitLog};
 use tokio::time::{Instant, sleep};
@@ -17,6 +18,7 @@ use crate::raft::types::{Membership, QuorumNode, RaftId, format_address};
 /// How long the quorum must be leaderless before that is logged. A normal election finishes sooner.
 const LOG_AFTER: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Quorum {
     /// Logs which voters are missing while the quorum has no leader, without repeating the same message. Also logs when
@@ -28,9 +30,10 @@ impl Quorum {
         let mut has_compared = false;
         let mut votes = false;
         loop {
-            let membership = metrics.borrow_and_update().membership_config.membership().clone();
+            let stored = metrics.borrow_and_update().membership_config.clone();
+            let membership = stored.membership();
             let is_changing = membership.get_joint_config().len() > 1;
-            let voters = voters_of(&membership);
+            let voters = voters_of(membership);
             // Log when this controller becomes a voter or an observer. Wait until the membership change is complete,
             // because the old voter set still applies until then.
             let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
@@ -49,9 +52,15 @@ impl Quorum {
                 }
                 // Wake up periodically as well. When a leader is partitioned from the majority, no metric changes
                 // except the time since the majority last responded.
+                let changed = async {
+                    match votes {
+                        true => metrics.wait_for(|now| now.membership_config != stored).await.map(drop),
+                        false => metrics.changed().await,
+                    }
+                };
                 tokio::select! {
-                    changed = metrics.changed() => if changed.is_err() { return },
-                    () = sleep(CHECK_INTERVAL) => {}
+                    changed = changed => if changed.is_err() { return },
+                    () = sleep_until_tick(IDLE_INTERVAL) => {}
                 }
                 continue;
             }
@@ -62,7 +71,7 @@ impl Quorum {
                 let reason = sentence(
                     self.identity.raft_id(),
                     self.participation(),
-                    &membership,
+                    membership,
                     &found,
                     self.address_book.reform_command(),
                 );

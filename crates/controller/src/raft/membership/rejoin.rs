@@ -4,8 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::Timer;
+use raftsman_net::tick::next_tick;
 use raftsman_types::WaitLog;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::formation::Search;
 use crate::raft::quorum::Quorum;
@@ -28,15 +30,15 @@ impl Quorum {
             let responses = self.verify().await;
             self.detect_other_clusters(&responses, &mut log, started.elapsed());
             self.log_former_members(&mut former_log, started.elapsed());
-            sleep(MIN_PAUSE).await;
-            let pause = match self.participation() {
-                Participation::Full if self.has_leader() => INTERVAL,
-                Participation::Unverified if started.elapsed() < STARTING_FOR => continue,
-                _ => LEADERLESS_INTERVAL,
+            let earliest = Instant::now() + MIN_PAUSE;
+            let due = match self.participation() {
+                Participation::Full if self.has_leader() => next_tick(earliest, INTERVAL),
+                Participation::Unverified if started.elapsed() < STARTING_FOR => earliest,
+                _ => earliest + LEADERLESS_INTERVAL,
             };
             tokio::select! {
-                () = sleep(pause) => {}
-                () = self.verification.is_due.notified() => {}
+                () = Timer::at(due) => {}
+                () = self.verification.is_due.notified() => sleep_until(earliest).await,
             }
         }
     }

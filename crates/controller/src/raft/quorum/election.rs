@@ -60,18 +60,21 @@ impl Quorum {
         let mut events = self.election.receiver.lock().await;
         let mut metrics = self.metrics();
         let mut poll: Fuse<BoxFuture<'_, Vec<Position>>> = Fuse::terminated();
-        let (mut withdrawal, mut heartbeat_at) = (None, started);
+        let (mut withdrawal, mut heartbeat_at, mut tick) = (None, started, self.heartbeat_interval);
         loop {
             let until_due = machine.deadline().map_or(Duration::MAX, |at| at.saturating_sub(started.elapsed()));
             let event = tokio::select! {
                 Some(event) = events.recv() => event,
                 positions = &mut poll => Event::Positions(positions),
                 changed = metrics.changed() => if changed.is_ok() { Event::Tick } else { return },
-                () = sleep(until_due.min(self.heartbeat_interval)) => Event::Tick,
+                () = sleep(until_due.min(tick)) => Event::Tick,
             };
             self.check_store();
-            self.check_contact();
+            let has_contact = self.check_contact();
             let view = self.view();
+            // While no timeout is near, the next heartbeat causes a step before this timer wakes the thread.
+            let is_quiet = has_contact && view.lease <= self.lease && self.log.flush_duration().is_zero();
+            tick = if is_quiet { self.heartbeat_interval * 11 / 5 } else { self.heartbeat_interval };
             match machine.step(started.elapsed(), &view, event) {
                 Some(Effect::Poll { dead, timeout }) => poll = self.positions(dead, timeout).boxed().fuse(),
                 // Raft may be waiting for the disk, and that must not look like a pause of the process.

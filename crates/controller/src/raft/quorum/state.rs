@@ -52,9 +52,11 @@ impl Quorum {
         });
     }
 
-    /// Detects that the leader has lost its majority, or this follower its leader. Must run on Raft's thread.
-    pub(super) fn check_contact(&self) {
-        let metrics = self.metrics().borrow().clone();
+    /// Detects that the leader has lost its majority, or this follower its leader. Must run on Raft's thread. Returns
+    /// whether the last contact is so recent that it lasts for at least another lease.
+    pub(super) fn check_contact(&self) -> bool {
+        let metrics = self.metrics();
+        let metrics = metrics.borrow();
         let leads = metrics.state == ServerState::Leader;
         if let Some(own) = current_leader(&metrics).filter(|_| leads) {
             self.note_leader(own);
@@ -75,6 +77,7 @@ impl Quorum {
             (true, Some(_)) => pace.max(self.delays.lock().longest_lease.div_duration_f64(self.lease)),
             (false, _) => pace,
         });
+        is_alone || contact.is_some_and(|at| (*at).elapsed() < self.lease / 2)
     }
 
     /// Returns the leader that the brokers should use.

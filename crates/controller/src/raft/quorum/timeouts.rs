@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use raftsman_net::Timer;
+use raftsman_net::tick::sleep_until_tick;
+use tokio::time::sleep;
 
 use super::Quorum;
 use super::succession::Position;
@@ -68,7 +70,11 @@ impl Quorum {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
             // A leader may be lost because the network has become slower, so measure more often then.
-            let is_lost = timeout(pause, lost_leader.changed()).await.is_ok() || self.leader().is_none();
+            let due = if pause < MEASURE_EVERY.1 { Timer::after(pause) } else { sleep_until_tick(pause) };
+            let is_lost = tokio::select! {
+                _ = lost_leader.changed() => true,
+                () = due => self.leader().is_none(),
+            };
             pause = if is_lost { MEASURE_EVERY.0 } else { (2 * pause).min(MEASURE_EVERY.1) };
         }
     }

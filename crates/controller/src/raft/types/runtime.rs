@@ -9,6 +9,7 @@ use futures::future::{BoxFuture, Either, Map, Select, select};
 use openraft::async_runtime::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
 use openraft::{AsyncRuntime, Instant, OptionalSend, OptionalSync};
 use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
+use raftsman_net::Timer;
 use tokio::sync::watch;
 
 use super::pace::{PacedInstant, real};
@@ -62,7 +63,7 @@ impl AsyncRuntime for PacedRuntime {
         Box::pin(async move {
             while PacedInstant::now() < deadline {
                 let remaining = deadline - PacedInstant::now();
-                tokio::time::sleep(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
+                Timer::after(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
             }
         })
     }
