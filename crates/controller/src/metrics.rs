@@ -63,6 +63,11 @@ impl ControllerMetrics {
         self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.why_not_voting())
     }
 
+    /// Whether this controller leads the quorum, or has just heard from its leader.
+    pub fn has_leader(&self) -> bool {
+        self.quorum.upgrade().is_some_and(|quorum| quorum.has_leader())
+    }
+
     /// Collects the current metrics. Returns `None` if the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;

@@ -6,6 +6,7 @@
 
 mod console;
 mod health;
+mod in_sync;
 mod listeners;
 mod memory;
 mod metrics;

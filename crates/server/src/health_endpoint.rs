@@ -12,7 +12,7 @@ pub(crate) fn start(host: &str, port: u16, tls: Option<Arc<ServerTls>>, node: No
     if let Err(error) = ListeningSocket::bind(host, port).and_then(|socket| serve_health(socket.with_tls(tls), node)) {
         tracing::error!(
             %error,
-            "health.listener {host}:{port} cannot be opened, so /health, /serving, /ready and /metrics are not served: \
+            "health.listener {host}:{port} cannot be opened, so the probes and /metrics are not served: \
              choose a free port and an address of this machine, and restart the node"
         );
     }

@@ -18,6 +18,7 @@ mod comparing;
 mod growth;
 mod health;
 mod maintenance;
+mod probes;
 mod reform;
 mod repairs;
 mod restarts;

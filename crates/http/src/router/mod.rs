@@ -27,6 +27,7 @@ use crate::console::{
     records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
+use crate::in_sync::in_sync;
 use crate::proxy::Proxy;
 use crate::registry::{self, RegistryEndpoint};
 
@@ -54,6 +55,7 @@ fn health_routes(node: &NodeHandles) -> Vec<(&'static str, MethodRouter<NodeHand
         ("/health", get(health::health)),
         ("/ready", get(health::ready)),
         ("/serving", get(health::serving)),
+        ("/in-sync", get(in_sync)),
         ("/metrics", get(health::metrics).route_layer(from_fn_with_state(node.clone(), metrics_access::check))),
     ]
 }

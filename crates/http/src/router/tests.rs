@@ -109,7 +109,7 @@ fn the_walk_covers_every_route() {
     assert_eq!(checked.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), walked);
     assert_eq!(open.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), ["/login", "/logout", "/", "/{file}"]);
     let of_health = health_routes(&node(Authorizer::NONE, None)).into_iter().map(|(path, _)| path);
-    assert_eq!(of_health.collect::<Vec<_>>(), ["/health", "/ready", "/serving", "/metrics"]);
+    assert_eq!(of_health.collect::<Vec<_>>(), ["/health", "/ready", "/serving", "/in-sync", "/metrics"]);
 }
 
 #[tokio::test]
@@ -254,7 +254,7 @@ async fn metrics_need_the_token_or_a_user_with_the_right() {
         let (code, text) = read(send(&router, user, "/metrics", "", Some((AUTHORIZATION, header))).await).await;
         let expected = if status == 200 { "raftsman_node_ready 1\n" } else { "metrics.bearer.token" };
         assert!(code == status && text.contains(expected), "{user}, {header:?}: {code} {text}");
-        for path in ["/health", "/ready", "/serving"] {
+        for path in ["/health", "/ready", "/serving", "/in-sync"] {
             let (code, text) = read(send(&router, user, path, "", None).await).await;
             assert!(code == 200 && text.starts_with("ready\n"), "{path}: {code} {text}");
         }

@@ -160,7 +160,7 @@ impl ReplicaManager {
     pub fn catching_up(&self) -> Option<usize> {
         let core = self.core();
         let image = core.image();
-        let is_kept_out = self.is_demoted_as_slow() && !core.catch_up.is_running(core.now());
+        let is_kept_out = self.is_kept_out_as_slow();
         let is_spare = |at: TopicIdPartition| {
             let known = image.topic(at.topic_id).zip(image.partition(at));
             known.is_some_and(|(topic, state)| image.is_spare(topic, state, core.me()))
@@ -170,6 +170,11 @@ impl ReplicaManager {
             Some(replica) => replica.directory().is_offline() || replica.directory().is_full(),
             None => self.offline_directories() > 0 || !self.full_directories().is_empty(),
         })
+    }
+
+    /// Whether this broker has caught up, but stays out of the ISRs that can spare it because it is slow.
+    pub fn is_kept_out_as_slow(&self) -> bool {
+        self.is_demoted_as_slow() && !self.core().catch_up.is_running(self.core().now())
     }
 
     /// The ids of the log directories that are online.

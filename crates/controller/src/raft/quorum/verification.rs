@@ -76,7 +76,7 @@ impl Quorum {
     }
 
     /// Whether this controller leads, or has just heard from a leader.
-    pub(in crate::raft) fn has_leader(&self) -> bool {
+    pub fn has_leader(&self) -> bool {
         let heard = *self.verification.leader_heard.lock();
         heard.is_some_and(|at| at.elapsed() < 2 * self.extended_lease()) || self.state().leads_in_term.is_some()
     }

@@ -33,7 +33,7 @@ settings! {
     METADATA_LOG_DIR: String = "metadata.log.dir", TEXT, none, AtStart, Live;
         "Directory for the metadata log. Defaults to the first log directory."
     HEALTH_LISTENER: String = "health.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. Disabled by default."
+        "host:port of an HTTP endpoint with /health, /serving, /ready, /in-sync and /metrics. Disabled by default."
     METRICS_BEARER_TOKEN: String = "metrics.bearer.token", PASSWORD, none, AtStart, Live WhereSet;
         "Bearer token required for /metrics, unless the client presents a certificate."
     METRICS_LAG_GROUP_INCLUDE: String = "metrics.lag.group.include", TEXT, none, AtStart, Live WhereSet;

@@ -1,0 +1,102 @@
+//! `GET /in-sync`: whether the cluster can rely on this node while another one stops. Unlike `/ready`, it also fails
+//! if the node falls behind long after its start.
+//!
+//! The answer depends only on this node's own replicas. If it also failed because another node is down, a rolling
+//! update that has to replace that node would wait forever.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use raftsman_metadata::{MetadataImage, PartitionImage};
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+use crate::console::query::Query;
+use crate::health::{self, NodeHandles};
+
+/// With `?limit=N`, only the N brokers with the highest IDs fail for being behind. Two are enough to block every
+/// eviction, and the others keep a Kubernetes Service from losing all its endpoints.
+pub(crate) async fn in_sync(State(node): State<NodeHandles>, query: Query) -> (StatusCode, String) {
+    let Ok(limit @ (None | Some(1..))) = query.number::<usize>("limit") else {
+        return (StatusCode::BAD_REQUEST, "limit must be an integer, 1 or more\n".to_owned());
+    };
+    let ready = health::ready(State(node.clone())).await;
+    match (ready.0 == StatusCode::OK).then(|| why_not_in_sync(&node, limit)).flatten() {
+        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
+        None => ready,
+    }
+}
+
+fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
+    if node.measured.controller.as_ref().is_some_and(|controller| !controller.has_leader()) {
+        return Some("the controller has no contact with a leader of the quorum".to_owned());
+    }
+    let broker = node.measured.broker.as_ref()?;
+    let (image, me) = (broker.metadata.load(), broker.broker_status.node_id);
+    // Without a controller the metadata may be stale. Only followers can then confirm that nothing has changed.
+    if !broker.replicas.is_in_contact() {
+        let led = replicated_partitions_led_by(&image, me);
+        if led.is_empty() || led.iter().any(|at| broker.replicas.has_lost_leadership(*at)) {
+            return Some("the broker has no contact with an active controller".to_owned());
+        }
+    }
+    let is_kept_out = broker.replicas.is_kept_out_as_slow();
+    let mut behind = BTreeMap::new();
+    for topic in image.topics.values() {
+        for partition in topic.partitions.values() {
+            // A spare replica that has caught up rejoins the ISR before another broker stops.
+            let counts = |id: &BrokerId| !(*id == me && is_kept_out && image.is_spare(topic, partition, me));
+            out_of_sync(partition).filter(counts).for_each(|id| *behind.entry(id).or_insert(0_usize) += 1);
+        }
+    }
+    // A fenced broker may have no pod, and a demoted one may pass its probe.
+    let failing = behind.keys().copied().filter(|id| image.is_active(*id) && !image.is_demoted(*id)).collect();
+    let replicas = behind.get(&me).filter(|_| is_within_limit(me, &failing, limit))?;
+    Some(format!("{replicas} of its replicas are out of sync"))
+}
+
+fn replicated_partitions_led_by(image: &MetadataImage, me: BrokerId) -> Vec<TopicIdPartition> {
+    let mut led = Vec::new();
+    for (topic_id, topic) in image.topics.iter() {
+        let partitions = topic.partitions.iter().filter(|(_, it)| it.leader == Some(me) && it.isr.len() > 1);
+        led.extend(partitions.map(|(index, _)| TopicIdPartition { topic_id: *topic_id, partition: *index }));
+    }
+    led
+}
+
+/// Omits the replicas of a leaderless partition, which wait for another broker, and those that a reassignment is
+/// adding, on which nothing depends yet.
+fn out_of_sync(partition: &PartitionImage) -> impl Iterator<Item = BrokerId> {
+    let is_behind = move |id: &BrokerId| !partition.isr.contains(id) && !partition.adding_replicas.contains(id);
+    partition.replicas.iter().copied().filter(move |id| partition.leader.is_some() && is_behind(id))
+}
+
+/// The highest IDs fail, because a StatefulSet updates its pods in descending order and so waits for them.
+fn is_within_limit(me: BrokerId, failing: &BTreeSet<BrokerId>, limit: Option<usize>) -> bool {
+    limit.is_none_or(|limit| failing.iter().filter(|id| **id > me).count() < limit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ids(ids: &[i32]) -> Vec<BrokerId> {
+        ids.iter().copied().map(BrokerId).collect()
+    }
+
+    #[test]
+    fn a_replica_is_not_blamed_for_a_reassignment_or_a_missing_leader() {
+        let (replicas, adding_replicas) = (ids(&[1, 2, 3, 4]), ids(&[4]));
+        let leaderless = PartitionImage { replicas, adding_replicas, ..PartitionImage::default() };
+        assert_eq!(out_of_sync(&leaderless).count(), 0);
+        let led = PartitionImage { leader: Some(BrokerId(1)), isr: ids(&[1, 2]), ..leaderless };
+        assert_eq!(Vec::from_iter(out_of_sync(&led)), ids(&[3]));
+    }
+
+    #[test]
+    fn a_limit_spares_the_lowest_ids() {
+        let failing = BTreeSet::from_iter(ids(&[0, 1, 2]));
+        let fails = |limit| [0, 1, 2].map(|id| is_within_limit(BrokerId(id), &failing, limit));
+        assert_eq!([fails(None), fails(Some(2))], [[true, true, true], [false, true, true]]);
+    }
+}
