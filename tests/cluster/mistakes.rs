@@ -120,6 +120,30 @@ fn raftsman(directory: &Path, line: &str) -> String {
 }
 
 #[test]
+fn settings_are_checked_without_a_start() {
+    let directory = tempfile::tempdir().expect("a temporary folder can be made");
+    let taken = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let listeners = format!("listeners=A://{}\ninter.broker.listener.name=A", taken.local_addr().unwrap());
+    let file = format!("{listeners}\nlistener.security.protocol.map=A:PLAINTEXT\nlog.dirs=data\nlog.retention.hrs=1");
+    std::fs::write(directory.path().join("file"), file).expect("a file can be written");
+    for (setting, is_valid, words) in [
+        ("num.partitions=2", true, "did you mean log.retention.hours?"),
+        ("log.retention.hours=7d", false, "an integer"),
+        ("listener.security.protocol.map=A:SSL", false, "ssl.keystore"),
+        ("backup.interval.ms=60000", false, "needs a bucket"),
+        ("initial.scram.users=ann", false, "initial.scram.users"),
+        ("metrics.lag.group.include=(", false, "metrics.lag.group.include"),
+    ] {
+        let mut command = RunningCommand::start(&["server", "--check", "file", "--override", setting], |command| {
+            command.current_dir(directory.path());
+        });
+        let (status, said) = (command.wait(WAIT_TIMEOUT), command.output());
+        assert!(status.success() == is_valid && said.contains(words), "{setting}: {said}");
+    }
+    assert!(!directory.path().join("data").exists());
+}
+
+#[test]
 fn beginners_mistakes_get_cause_and_remedy() {
     let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let directory = directory.path();

@@ -9,6 +9,7 @@ use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
+use raftsman_tools::output::{complain, say};
 use raftsman_tools::signals::{self, EndSignals};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -24,19 +25,48 @@ pub struct ServerArguments {
     /// Log format: text or json. Overrides RAFTSMAN_LOG_FORMAT.
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<raftsman_server::logging::LogFormat>,
+    /// Validate the settings and exit, without opening ports or changing data. Exits with 0 if they are valid.
+    #[arg(long)]
+    pub check: bool,
 }
 
 /// Runs the node until a signal starts a controlled shutdown, or until the node fails.
 pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
+    if arguments.check {
+        logging::start(log_level, "warn");
+        return check(arguments);
+    }
     // A node that belongs to `cluster` or `demo` ends with it.
     if let Err(error) = crate::cluster::die_with_parent() {
-        raftsman_tools::output::complain!("this node may outlive the cluster that started it: {error}");
+        complain!("this node may outlive the cluster that started it: {error}");
     }
     logging::start_for_node(log_level, arguments.log_format);
     serve(arguments).unwrap_or_else(|failure| {
         logging::last_words(&failure.to_string());
         ExitCode::FAILURE
     })
+}
+
+fn check(arguments: &ServerArguments) -> ExitCode {
+    match validate(arguments) {
+        Ok(warnings) => {
+            print_warnings(&warnings);
+            say!("The settings are valid.");
+            ExitCode::SUCCESS
+        }
+        Err(failure) => {
+            complain!("{failure}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+/// Fails if the settings would keep the node from starting. Must not be called in an asynchronous runtime.
+pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
+    let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
+    let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
+    raftsman_server::check_settings(&config)?;
+    Ok(warnings)
 }
 
 fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {

@@ -45,7 +45,7 @@ pub struct ServerStopArguments {
 pub fn start(arguments: ServerStartArguments, log_level: Option<&str>) -> Result<ExitCode, Failure> {
     let ServerStartArguments { daemon, properties, overrides } = arguments;
     if !daemon {
-        let arguments = ServerArguments { properties: Some(properties), overrides, log_format: None };
+        let arguments = ServerArguments { properties: Some(properties), overrides, log_format: None, check: false };
         return Ok(crate::server::run(&arguments, log_level));
     }
     let directory = std::env::var_os("LOG_DIR").map_or_else(|| PathBuf::from("logs"), PathBuf::from);
@@ -113,7 +113,7 @@ fn settings(words: &[String], context: impl FnOnce() -> Option<ProcessContext>) 
         _ => 1,
     };
     let is_node = match Path::new(words.get(starts - 1)?).file_stem()?.to_str()? {
-        "server" => program == "raftsman",
+        "server" => program == "raftsman" && !words.iter().any(|word| word == "--check"),
         "kafka-server-start" => true,
         "kafka-run-class" => words[starts..].iter().any(|word| word == "kafka.Kafka"),
         _ => false,
@@ -188,6 +188,7 @@ mod tests {
             "/usr/bin/server",
             "raftsman",
             "raftsman health",
+            "raftsman server --check",
             "raftsman cluster",
             "java kafka.Kafka server",
             "vim server",

@@ -7,6 +7,7 @@
 pub mod backup;
 mod bind;
 mod certificates;
+mod check;
 mod console;
 mod directories;
 #[cfg(test)]
@@ -36,6 +37,7 @@ mod users;
 mod wiring;
 
 pub use bind::BindError;
+pub use check::check_settings;
 pub use directories::DirectoriesError;
 pub use initial_controllers::store_initial_controllers;
 pub use panics::end_process_at_panics;

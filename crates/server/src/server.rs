@@ -70,6 +70,7 @@ impl Server {
         // Probe now, while a fork is cheap and copies no file lock.
         OptionalCalls::allowed();
         check_open_files(config.roles.broker && config.roles.controller)?;
+        // `check_settings` repeats each step below that can reject a setting.
         let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
         let from_kafka = FromKafka::find(&config)?;
