@@ -9,6 +9,8 @@ const EVERYTHING: &str = "--set tls.existingSecret=t,users.existingSecret=u,rack
      --set bucket.url=s3://b/p,bucket.existingSecret=keys \
      --set registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true \
      --set external.type=LoadBalancer,external.host=k{index}.example,external.annotations.name=k{index}.example";
+const PRODUCTION: &str = "--set dedicatedControllers.enabled=true,allowDegradedUpgrade=g1-a,apply.file.topics[0].name=t \
+     --set clients.authentication=mtls,clients.caSecret=c,external.tlsSecret=e,serviceAccount.annotations.role=r";
 const PROMETHEUS: &str = "--set metrics.existingSecret=m,podMonitor.enabled=true,podMonitor.labels.release=p";
 
 fn render(flags: &str) -> Result<String, String> {
@@ -19,7 +21,7 @@ fn render(flags: &str) -> Result<String, String> {
 #[ignore = "needs Helm"]
 fn the_chart_passes_lint_and_always_renders_the_same() {
     require(&[Need::Helm]);
-    let everything = format!("{EVERYTHING} {PROMETHEUS}");
+    let everything = format!("{EVERYTHING} {PRODUCTION} {PROMETHEUS}");
     for flags in ["", "--set replicas=1,controllers=1,console.enabled=false", &everything] {
         run(&format!("helm lint --strict \"$CHART\" {flags}"));
     }
@@ -28,9 +30,41 @@ fn the_chart_passes_lint_and_always_renders_the_same() {
     for part in [concat!("raftsman:", env!("CARGO_PKG_VERSION")), r#"{"name":"k2.example"}"#, "kind: PodMonitor"] {
         assert_has(&rendered, part);
     }
+    assert_has(&rendered, r#"annotations: {"role":"r"}"#);
     assert_has(&rendered, "remote.storage.url=s3://b/p");
     assert_has(&rendered, r#"{name: "keys", key: secret-key}"#);
     assert!(!rendered.contains("--delete-other-users"));
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn the_values_of_the_release_work_without_the_newer_defaults() {
+    require(&[Need::Helm, Need::History]);
+    let directory = tempfile::tempdir().unwrap();
+    let chart = directory.path().join("raftsman").display().to_string();
+    // That is what `helm upgrade --reuse-values` renders.
+    run(&format!("cp -r \"$CHART\" {chart}"));
+    run(&format!("git -C \"$CHART\" show afd9d94:./values.yaml >{chart}/values.yaml"));
+    for flags in ["", EVERYTHING] {
+        assert_eq!(run(&format!("helm template kafka {chart} {flags}")), render(flags).unwrap());
+    }
+    let pinned = render("--set image.tag=0.3.0").unwrap();
+    assert!(["/in-sync", "--revision", "--properties"].iter().all(|newer| !pinned.contains(newer)));
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn each_pod_has_its_own_settings_and_the_hook_gets_the_new_ones() {
+    require(&[Need::Helm]);
+    let values = "config.log.retention.hours=7d,env[0].name=A,env[0].valueFrom.secretKeyRef.name=s,\
+                  extraVolumes[0].name=v,extraVolumes[0].secret.secretName=s";
+    let show = |file: &str| render(&format!("--set '{values}' --show-only templates/{file}.yaml")).unwrap();
+    let (pods, hook) = (show("statefulset"), show("before-upgrade"));
+    assert!(!pods.contains("configMap") && !pods.contains("optional"));
+    assert!([&pods, &hook].iter().all(|text| text.contains("log.retention.hours=7d")));
+    assert_eq!(hook.matches(r#""optional":true"#).count(), 2, "a missing Secret must not hold up the hook");
+    let revision = pods.split_once("raftsman/revision: \"").unwrap().1.split('"').next().unwrap();
+    assert_has(&hook, &format!("--revision={revision}"));
 }
 
 #[test]
@@ -41,10 +75,11 @@ fn http_has_no_authentications_only_where_clients_have_none() {
         ("replicas=3", 3),
         ("config.console.login.enable=true", 2),
         ("users.existingSecret=u", 0),
+        ("clients.authentication=mtls,clients.caSecret=c", 0),
         ("config.listener.name.clients.ssl.client.auth=required", 0),
         ("env[0].name=KAFKA_SSL_CLIENT_AUTH,env[0].value=required", 0),
     ] {
-        let rendered = render(&format!("--set 'tls.existingSecret=t,{values}'")).unwrap();
+        let rendered = render(&format!("--set 'tls.existingSecret=t,{values}' -s templates/configmap.yaml")).unwrap();
         assert_eq!(rendered.matches("login.enable=false").count(), open, "{values}");
     }
 }
@@ -65,6 +100,14 @@ fn mistakes_in_values_are_named() {
         ("external.enabled=true,external.type=LoadBalancer", "set external.host"),
         ("external.enabled=true,external.loadBalancerSourceRanges={192.0.2.0/24}", "does not protect"),
         ("bucket.existingSecret=keys", "needs bucket.url"),
+        ("clients.authentication=mtls,clients.caSecret=c", "needs tls.existingSecret"),
+        ("tls.existingSecret=t,clients.authentication=oauth", "needs oauth.jwksUrl"),
+        ("tls.existingSecret=t,clients.authentication=mtls", "need each other"),
+        ("external.caSecret=c", "need each other"),
+        ("oauth.issuer=i", "protects no listener"),
+        ("extraVolumes[0].name=data", "is taken"),
+        ("extraVolumeMounts[0].name=a,extraVolumeMounts[0].mountPath=/a", "has no volume a"),
+        ("image.tag=0.3.0,dedicatedControllers.enabled=true", "need a newer image"),
         ("config.node.id=1", "remove node.id"),
         ("config.log.dirs=/tmp", "remove log.dirs"),
     ] {

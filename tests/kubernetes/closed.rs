@@ -7,7 +7,7 @@ use raftsman_types::ScramMechanism;
 
 use super::rig::{
     MACHINE, SERVICE, assert_has, check_load, check_pods, helm_test, in_kubernetes, install, of_pods, run, scale_down,
-    start_load, try_run, uninstall, upgrade,
+    set_certificate, set_secret, start_load, try_run, uninstall, upgrade,
 };
 
 const CLOSED: &str = "tls.existingSecret=tls,users.existingSecret=users,metrics.existingSecret=metrics";
@@ -20,7 +20,7 @@ const ODD_PASSWORD: &str = "a,b]=${c:d} \"e\"";
 fn a_closed_cluster_follows_its_secrets() {
     in_kubernetes(|| {
         let certificates = Certificates::create(Path::new("authority"));
-        set_certificate(&certificates, &HOSTS);
+        set_certificate("tls", &certificates, &HOSTS);
         set_secret("users", &format!("--from-literal admin=first --from-literal 'ann={ODD_PASSWORD}'"));
         set_secret("metrics", "--from-literal token=scraper");
         let features = "registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true";
@@ -36,7 +36,7 @@ fn a_closed_cluster_follows_its_secrets() {
 
         let (pods, outside) = (of_pods(".metadata.uid"), admin.at(format!("{MACHINE}:30092")));
         assert_has(&sees_orders(&outside).unwrap_err(), "certificate");
-        set_certificate(&certificates, &[HOSTS[0], HOSTS[1], MACHINE]);
+        set_certificate("tls", &certificates, &[HOSTS[0], HOSTS[1], MACHINE]);
         wait_until("the new certificate", WAIT_TIMEOUT, || sees_orders(&outside) == Ok(true));
         assert_eq!(of_pods(".metadata.uid"), pods);
 
@@ -71,17 +71,6 @@ fn a_user_stays_until_she_is_revoked() {
     wait_until("a refusal", WAIT_TIMEOUT, || {
         sees_orders(&ann).is_err_and(|error| error.contains("invalid credentials"))
     });
-}
-
-fn set_secret(name: &str, content: &str) {
-    run(&format!("kubectl create secret generic {name} {content} --dry-run=client -o yaml | kubectl apply -f -"));
-}
-
-fn set_certificate(certificates: &Certificates, hosts: &[&str]) {
-    let both = certificates.issue("kafka-node", hosts).display().to_string();
-    run(&format!("openssl pkey -in {both} -out tls.key && openssl x509 -in {both} -out tls.crt"));
-    std::fs::copy(certificates.trusted(), "ca.crt").expect("the file can be copied");
-    set_secret("tls", "--from-file tls.key,tls.crt,ca.crt");
 }
 
 fn auth(user: &str, secret: &str) -> Access {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command beside a Kubernetes of one machine, which ends with the command. Needs root.
 # usage: cluster.sh TOOLS RAFTSMAN LOGS COMMAND...    TOOLS is the folder of `tests/compat/install.sh`.
+# DNS_CACHE_SECONDS defaults to 5. OTHER_PROGRAM names another version of RAFTSMAN that needs an image.
 #
 # Everything has its own network without a way out, its own processes and its own mounts. All state is in memory, and the kernel's
 # settings and cgroups are read-only, so only LOGS stays on the machine. The command gets helm, kubectl and the cluster's DNS.
@@ -79,7 +80,8 @@ END
     --flex-volume-plugin-dir $state/plugins --node-monitor-grace-period 10m
   start kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0
   start kube-proxy --kubeconfig kubeconfig --conntrack-max-per-core 0 --oom-score-adj 0 --masquerade-all
-  printf '%s\n' '. {' "bind $address" 'kubernetes cluster.local {' 'kubeconfig kubeconfig test' '}' 'cache 5' '}' >Corefile
+  local ttl=${DNS_CACHE_SECONDS:-5}
+  printf '%s\n' '. {' "bind $address" 'kubernetes cluster.local {' 'kubeconfig kubeconfig test' "ttl $ttl" '}' "cache $ttl" '}' >Corefile
   start coredns
 }
 
@@ -124,11 +126,16 @@ import_images() {
   busybox=$(find "$debian" -path '*/bin/busybox')
   install -D "$busybox" pause/sleep
   import pause test '{"Entrypoint": ["/sleep", "inf"]}'
-  strip -o stripped "$program"
+  import_program "$program"
+  if [ -n "${OTHER_PROGRAM:-}" ]; then import_program "$OTHER_PROGRAM"; fi
+}
+
+import_program() {
+  strip -o stripped "$1"
   sh "$repository/deploy/image/assemble.sh" stripped "$busybox" raftsman
   # Unlike a release, a debug build is not linked statically.
   for library in $(ldd stripped | grep -o '/[^ ]*'); do install -D "$library" "raftsman$library"; done
-  import raftsman "$("$program" --version | cut -d' ' -f2)" \
+  import raftsman "$("$1" --version | cut -d' ' -f2 | cut -d- -f1)" \
     '{"Entrypoint": ["/entrypoint.sh"], "Env": ["PATH=/usr/local/bin:/bin", "KAFKA_LOG_DIRS=/var/lib/raftsman"]}'
 }
 

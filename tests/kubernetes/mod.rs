@@ -1,7 +1,9 @@
-//! The Helm chart. [`chart`] renders it; [`open`] and [`closed`] install it on real pods, in the
+//! The Helm chart. [`chart`] renders it; the other modules install it on real pods, in the
 //! Kubernetes of [`rig`].
 
 mod chart;
 mod closed;
 mod open;
+mod production;
 mod rig;
+mod upgrades;

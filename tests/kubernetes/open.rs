@@ -58,8 +58,8 @@ fn an_update_waits_for_replication(tools: &Tools) {
     check_pods();
     run(&format!("helm upgrade kafka \"$CHART\" --reuse-values --set {values}"));
     let ready = "curl --silent --max-time 2 kafka-2.kafka-nodes.default.svc.cluster.local:8080/ready || true; sleep 1";
-    // These requests take longer than `dnsCacheSeconds` plus a probe.
-    for _ in 0..10 {
+    // These requests take longer than the initial delay of the readiness probe.
+    for _ in 0..15 {
         wait_until("the new pod to be catching up", WAIT_TIMEOUT, || run(ready).contains("still catching up"));
     }
     assert_eq!(of_pods(".metadata.uid")[..2], before[..2]);

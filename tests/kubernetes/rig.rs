@@ -1,12 +1,13 @@
 //! Runs a test beside the Kubernetes of `cluster.sh`. The release is `kafka` in the namespace
 //! `default`.
 
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::{
-    Access, Load, LoadOptions, Need, Tools, WAIT_TIMEOUT, crash_in, execute, installed_clients, raftsman_binary,
-    report_crash, repository, require, target,
+    Access, Certificates, Load, LoadOptions, Need, Tools, WAIT_TIMEOUT, crash_in, execute, installed_clients,
+    raftsman_binary, report_crash, repository, require, target,
 };
 
 pub const SERVICE: &str = "kafka.default.svc.cluster.local";
@@ -14,8 +15,18 @@ pub const SERVICE: &str = "kafka.default.svc.cluster.local";
 pub const MACHINE: &str = "10.88.0.1";
 const INSIDE: &str = "RAFTSMAN_TEST_IN_KUBERNETES";
 
-/// Starts the calling test again inside the namespaces of a new Kubernetes, where it runs `test`.
+pub struct Options<'a> {
+    pub dns_cache_seconds: u32,
+    /// Provides the program of another version, which gets an image too.
+    pub other_program: Option<&'a dyn Fn() -> PathBuf>,
+}
+
 pub fn in_kubernetes(test: impl FnOnce()) {
+    in_kubernetes_with(&Options { dns_cache_seconds: 5, other_program: None }, test);
+}
+
+/// Starts the calling test again inside the namespaces of a new Kubernetes, where it runs `test`.
+pub fn in_kubernetes_with(options: &Options<'_>, test: impl FnOnce()) {
     if std::env::var_os(INSIDE).is_some() {
         run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
         return test();
@@ -32,6 +43,8 @@ pub fn in_kubernetes(test: impl FnOnce()) {
         "--ignored",
         "--nocapture",
     ]);
+    cluster.env("DNS_CACHE_SECONDS", options.dns_cache_seconds.to_string());
+    cluster.envs(options.other_program.map(|provide| ("OTHER_PROGRAM", provide())));
     let outcome = execute(cluster.env(INSIDE, "1").env("RAFTSMAN_BINARY", raftsman_binary()));
     logs.disable_cleanup(outcome.is_err());
     assert!(outcome.is_ok(), "the test failed; the logs of Kubernetes and its pods are in {}", logs.path().display());
@@ -59,6 +72,17 @@ pub fn run(line: &str) -> String {
 #[track_caller]
 pub fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "{part:?} is missing in:\n{text}");
+}
+
+pub fn set_secret(name: &str, content: &str) {
+    run(&format!("kubectl create secret generic {name} {content} --dry-run=client -o yaml | kubectl apply -f -"));
+}
+
+pub fn set_certificate(secret: &str, certificates: &Certificates, hosts: &[&str]) {
+    let both = certificates.issue("kafka-node", hosts).display().to_string();
+    run(&format!("openssl pkey -in {both} -out tls.key && openssl x509 -in {both} -out tls.crt"));
+    std::fs::copy(certificates.trusted(), "ca.crt").expect("the file can be copied");
+    set_secret(secret, "--from-file tls.key,tls.crt,ca.crt");
 }
 
 pub fn install(values: &str) {
@@ -114,8 +138,12 @@ pub fn check_pods() {
 
 /// Creates the topic `orders` and writes to it with acks=all, slowly enough to go on for minutes.
 pub fn start_load(access: &Access) -> Load {
-    Tools::at(access).create_topic("orders", 6, 3);
-    let mut options = LoadOptions { max_in_flight: 5, ..LoadOptions::new("orders", 6) };
+    start_load_on(access, "orders")
+}
+
+pub fn start_load_on(access: &Access, topic: &str) -> Load {
+    Tools::at(access).create_topic(topic, 6, 3);
+    let mut options = LoadOptions { max_in_flight: 5, ..LoadOptions::new(topic, 6) };
     options.producer.linger = Duration::from_millis(100);
     let load = Load::start(access, options);
     load.wait_for_acks(100, WAIT_TIMEOUT);

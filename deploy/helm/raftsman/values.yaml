@@ -5,6 +5,13 @@ replicas: 3
 # How many of the first pods also vote in the metadata quorum. It cannot be changed later.
 controllers: 3
 
+# Runs the `controllers` in pods of their own, beside the `replicas` brokers. Only for a new cluster.
+dedicatedControllers:
+  enabled: false
+  storageSize: 5Gi
+  # By default the brokers' `resources`.
+  resources: {}
+
 image:
   repository: raftsman
   # By default the chart's appVersion.
@@ -25,6 +32,25 @@ storage:
 config: {}
 # Additional environment variables, in Kubernetes syntax. `config` can use them as ${env:NAME}.
 env: []
+# Additional volumes of the pods and their mounts, in Kubernetes syntax.
+extraVolumes: []
+extraVolumeMounts: []
+
+# Whether an upgrade first validates the new settings. That needs the Secrets and volumes that they refer to.
+checkSettings: true
+# Lets one upgrade restart the pods of a degraded cluster. The message that rejects the upgrade has the value.
+allowDegradedUpgrade: ""
+
+# Runs `raftsman apply` after each installation and upgrade.
+apply:
+  # Topics, groups, ACLs and quotas: a map, or the text of a file, as with --set-file.
+  file: null
+  # Such as --prune or --allow-new-partitions.
+  flags: []
+
+serviceAccount:
+  # For the pods' service account, for example to give it a role at a cloud provider.
+  annotations: {}
 
 tls:
   # A Secret with tls.key, tls.crt and ca.crt. It encrypts all ports except the one for probes and metrics.
@@ -37,6 +63,19 @@ users:
   admins: [admin]
   # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have, also those made in the console.
   deleteOthers: false
+
+# The listener for clients in Kubernetes.
+clients:
+  # mtls or oauth, which need `tls`. By default SCRAM if there are `users`, and otherwise none.
+  authentication: ""
+  # With mtls: a Secret whose ca.crt has issued the clients' certificates.
+  caSecret: ""
+
+# The identity provider of the listeners with `authentication: oauth`.
+oauth:
+  jwksUrl: ""
+  issuer: ""
+  audience: ""
 
 # Object storage for tiered storage and backups. `config` has their other settings, such as remote.storage.region and backup.interval.ms.
 bucket:
@@ -56,6 +95,11 @@ external:
   firstNodePort: 30092
   annotations: {}
   loadBalancerSourceRanges: []
+  # A Secret with tls.key and tls.crt for external clients. By default the certificate of `tls`.
+  tlsSecret: ""
+  # As in `clients`. By default the same as there.
+  authentication: ""
+  caSecret: ""
 
 # The schema registry, at port 8081.
 registry:
@@ -114,7 +158,7 @@ priorityClassName: ""
 terminationGracePeriodSeconds: 120
 
 clusterDomain: cluster.local
-# How long the cluster's DNS may answer with a pod's previous address. A new pod is not ready before that time has passed.
+# How long the cluster's DNS may answer with a pod's previous address. Until then, a new pod is not ready and regains no leaderships.
 dnsCacheSeconds: 30
 # The name of the StatefulSet and the Service. By default RELEASE-raftsman, or RELEASE if that contains "raftsman".
 fullnameOverride: ""

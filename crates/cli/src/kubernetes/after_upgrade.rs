@@ -27,6 +27,9 @@ pub struct AfterUpgradeArguments {
     /// Delete all other SCRAM users.
     #[arg(long, requires = "users")]
     delete_other_users: bool,
+    /// Wait until all brokers have registered, so that new topics are spread over all of them.
+    #[arg(long)]
+    await_brokers: bool,
 }
 
 pub async fn run(arguments: &AfterUpgradeArguments) -> Result<(), Failure> {
@@ -44,7 +47,20 @@ pub async fn run(arguments: &AfterUpgradeArguments) -> Result<(), Failure> {
         }
         tokio::time::sleep(PAUSE).await;
     }
+    while arguments.await_brokers
+        && let Some(id) = persist(deadline, async || first_unregistered(release).await).await?
+    {
+        if Instant::now() >= deadline {
+            return Err(Failure::Message(format!("broker {id} has not joined the cluster: check its pod")));
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
     Ok(())
+}
+
+async fn first_unregistered(release: &Release) -> Result<Option<i32>, Failure> {
+    let brokers = release.brokers().await?.registered_brokers().await?;
+    Ok((0..release.replicas).find(|id| brokers.iter().all(|broker| broker.node_id != *id)))
 }
 
 /// Repeats a step while the cluster does not respond.

@@ -1,44 +1,149 @@
-//! `raftsman kubernetes before-upgrade`. It asks the nodes only if pods are to leave, so that an
-//! upgrade can still repair a cluster that is down.
+//! `raftsman kubernetes before-upgrade`. An upgrade must be able to repair a cluster that is down, so this hook asks
+//! the nodes only what Kubernetes does not know.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use clap::Args;
+use raftsman_settings::node;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::output::count;
+use raftsman_tools::output::{count, say};
 
-use super::api;
+use super::growth::raise_min_insync_replicas;
 use super::layout::NODES_PORT;
+use super::node::SharedArguments;
 use super::release::Release;
+use super::rollout::{Pod, State, Target, obstacles, override_token};
+use crate::server;
+
+/// From this number of brokers on, the chart's `min.insync.replicas` is 2.
+const REPLICATED_FROM: i64 = 3;
 
 #[derive(Debug, Args)]
 pub struct BeforeUpgradeArguments {
     #[command(flatten)]
     release: Release,
-    /// The namespace of the StatefulSet.
-    #[arg(long)]
-    namespace: String,
+    #[command(flatten)]
+    target: Target,
     /// Expected value of the StatefulSet's annotation raftsman/fixed.
     #[arg(long, value_name = "TEXT")]
     fixed: String,
+    /// The new server.properties, to validate.
+    #[arg(long, value_name = "FILE")]
+    properties: Option<PathBuf>,
+    #[command(flatten)]
+    shared: SharedArguments,
+    /// The new min.insync.replicas, for a cluster that grows to three or more brokers.
+    #[arg(long, value_name = "NUMBER")]
+    min_insync_replicas: Option<i32>,
+    /// Update the pods of a degraded cluster. The rejection names the token.
+    #[arg(long, value_name = "TOKEN")]
+    allow_degraded: Option<String>,
 }
 
-pub async fn run(BeforeUpgradeArguments { release, namespace, fixed }: &BeforeUpgradeArguments) -> Result<(), Failure> {
-    let (name, wanted) = (&release.layout.stateful_set, release.replicas);
+fn rejection(why: impl std::fmt::Display) -> Failure {
+    Failure::Message(format!("The upgrade is refused, and nothing has changed: {why}"))
+}
+
+pub async fn run(arguments: &BeforeUpgradeArguments) -> Result<(), Failure> {
+    let BeforeUpgradeArguments { release, target, fixed, .. } = arguments;
+    let (name, wanted) = (&release.layout.stateful_set, i64::from(release.replicas));
     // Argo CD runs this hook before the first installation, too.
-    let Some(running) = api::get(&format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}")).await? else {
-        return Ok(());
-    };
-    let rejection = |why: String| Failure::Message(format!("The upgrade is refused, and nothing has changed: {why}"));
+    let Some(running) = target.stateful_set(name).await? else { return Ok(()) };
     if let Some(before) = running["metadata"]["annotations"]["raftsman/fixed"].as_str().filter(|it| it != fixed) {
         return Err(rejection(format!(
             "the cluster has {before}, and the new values mean {fixed}.\nIf you left values out, pass them again. \
-             To change `tls` or `users`, uninstall and install again; the volumes stay. Keep `controllers` as it is."
+             To change `tls` or `users`, uninstall and install again; the volumes stay. Keep `controllers` and \
+             `dedicatedControllers.enabled` as they are: only a new cluster can have others."
         )));
     }
     let pods = running["spec"]["replicas"].as_i64();
     let pods = pods.ok_or_else(|| rejection(format!("StatefulSet {name} has no spec.replicas")))?;
-    if pods <= i64::from(wanted) {
+    // Validation blocks, and may start a runtime to ask an OAuth provider.
+    std::thread::scope(|scope| scope.spawn(|| check_settings(arguments)).join())
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+    check_rollout(arguments).await?;
+    if pods > wanted {
+        check_drained(arguments, pods).await?;
+    }
+    let has_grown = (1..REPLICATED_FROM).contains(&pods) && wanted >= REPLICATED_FROM;
+    if let Some(minimum) = arguments.min_insync_replicas.filter(|minimum| has_grown && *minimum > 1) {
+        let raised = async { raise_min_insync_replicas(&release.brokers().await?, minimum).await }.await;
+        let key = node::MIN_INSYNC_REPLICAS;
+        raised.map_err(|why| Failure::Message(format!("cannot raise {key} for the larger cluster: {why}")))?;
+    }
+    Ok(())
+}
+
+/// Validates the settings of the first and the last pod of each role.
+fn check_settings(
+    BeforeUpgradeArguments { release, properties, shared, .. }: &BeforeUpgradeArguments,
+) -> Result<(), Failure> {
+    let (Some(properties), layout) = (properties, &release.layout) else { return Ok(()) };
+    let last = u16::try_from(release.replicas.saturating_sub(1)).unwrap_or(0);
+    let controller = layout.dedicated_controllers.then(|| layout.member(true, 0));
+    for member in [layout.member(false, 0), layout.member(false, last)].into_iter().chain(controller) {
+        let checked = shared.server_arguments(properties, layout, member).and_then(|it| server::validate(&it));
+        checked.map_err(|why| {
+            rejection(format!(
+                "pod {} would not start: {why}\nIf the pod needs a Secret or a volume that this hook cannot have yet, \
+                 set checkSettings=false.",
+                layout.pod_name(member)
+            ))
+        })?;
+    }
+    Ok(())
+}
+
+async fn check_rollout(arguments: &BeforeUpgradeArguments) -> Result<(), Failure> {
+    let BeforeUpgradeArguments { release, target, allow_degraded, .. } = arguments;
+    let sets = target.read(&release.layout, release.replicas).await?;
+    let token = override_token(&sets);
+    if allow_degraded.as_ref() == Some(&token) {
+        say!("allowDegradedUpgrade is set, so the state of the cluster is not checked.");
         return Ok(());
     }
+    let degraded = |why: String| {
+        rejection(format!(
+            "{why}, so restarting the other pods could stop writes. Repair that first. To upgrade anyway, and to \
+             replace the pods that are down, add --set allowDegradedUpgrade={token}, which is valid once. To roll back \
+             anyway, add --no-hooks."
+        ))
+    };
+    let mut found = obstacles(&sets, &BTreeSet::new());
+    let may_hide_lag = |pod: &Pod| pod.has_old_probe && pod.is_outdated && pod.state == State::Ready;
+    if found.is_empty() && sets.iter().any(|set| !set.is_updated && set.pods.iter().any(may_hide_lag)) {
+        let behind = brokers_out_of_sync(release).await;
+        found = obstacles(&sets, &behind.map_err(|why| degraded(format!("the cluster does not respond ({why})")))?);
+    }
+    let describe = |pod: &&Pod| match pod.state {
+        State::Ready => format!("pod {} is out of sync", pod.name),
+        State::Unready => format!("pod {} is not ready", pod.name),
+        State::Down => format!("pod {} is down", pod.name),
+    };
+    if found.is_empty() { Ok(()) } else { Err(degraded(Vec::from_iter(found.iter().map(describe)).join(", "))) }
+}
+
+/// Ignores leaderless partitions and new replicas, as the probe `/in-sync` does.
+async fn brokers_out_of_sync(release: &Release) -> Result<BTreeSet<i32>, Failure> {
+    let client = release.brokers().await?;
+    let moves = client.list_reassignments().await?;
+    let mut behind = BTreeSet::new();
+    for (name, topic) in &client.describe_topics(None).await?.topics {
+        for partition in topic.partitions.iter().filter(|it| it.leader.is_some() && it.isr.len() < it.replicas.len()) {
+            let moving = moves.iter().find(|it| it.at.topic == *name && it.at.partition == partition.index);
+            let is_new = |id: &i32| moving.is_some_and(|it| it.adding.contains(id));
+            behind.extend(partition.replicas.iter().copied().filter(|id| !partition.isr.contains(id) && !is_new(id)));
+        }
+    }
+    Ok(behind)
+}
+
+async fn check_drained(
+    BeforeUpgradeArguments { release, target, .. }: &BeforeUpgradeArguments,
+    pods: i64,
+) -> Result<(), Failure> {
+    let (layout, namespace, wanted) = (&release.layout, &target.namespace, release.replicas);
     let stranded = async { release.stranded_replicas(&release.brokers().await?).await }.await;
     let stranded = stranded.map_err(|why| rejection(format!("the leaving brokers may still hold replicas: {why}")))?;
     if stranded.is_empty() {
@@ -49,10 +154,11 @@ pub async fn run(BeforeUpgradeArguments { release, namespace, fixed }: &BeforeUp
     let last = stranded.keys().map(|id| i64::from(*id)).fold(pods - 1, i64::max);
     let leaving: Vec<_> = (i64::from(wanted)..=last).map(|id| id.to_string()).collect();
     Err(rejection(format!(
-        "{}. Move them away, then set replicas={wanted} again:\n  kubectl --namespace {namespace} exec {name}-0 -- \
+        "{}. Move them away, then set replicas={wanted} again:\n  kubectl --namespace {namespace} exec {}-0 -- \
          raftsman balance --bootstrap-server {} --command-config {} --drain {} --execute",
         held.join(", "),
-        release.layout.address(0, NODES_PORT),
+        layout.stateful_set,
+        layout.address(layout.member(false, 0), NODES_PORT),
         release.command_config.display(),
         leaving.join(",")
     )))

@@ -1,14 +1,17 @@
 //! `raftsman kubernetes`: what the pods of the Helm chart in `deploy/helm/raftsman` run.
 //!
 //! Reading order: [`layout`] (names and ports), [`node`] (a pod's own settings), then the hooks
-//! [`before_upgrade`] and [`after_upgrade`], which share [`release`].
+//! [`before_upgrade`] and [`after_upgrade`], which share [`release`]. [`rollout`] decides whether pods may restart.
 
 mod after_upgrade;
 mod api;
 mod before_upgrade;
+mod growth;
 mod layout;
 mod node;
 mod release;
+mod replace_down;
+mod rollout;
 mod users;
 
 use std::process::ExitCode;
@@ -22,8 +25,10 @@ use raftsman_tools::kafka::block_on;
 pub enum KubernetesCommand {
     /// Start a pod's node, with the id, roles and addresses that follow from the pod's index.
     Node(node::NodeArguments),
-    /// Reject an upgrade that would lose replicas or split the cluster.
-    BeforeUpgrade(before_upgrade::BeforeUpgradeArguments),
+    /// Reject an upgrade that has invalid settings, or would stop writes, lose replicas or split the cluster.
+    BeforeUpgrade(Box<before_upgrade::BeforeUpgradeArguments>),
+    /// Delete the outdated pods that are down, so that the rolling update does not wait for them.
+    ReplaceDown(replace_down::ReplaceDownArguments),
     /// Set the users' passwords, and unregister the brokers removed by scaling down.
     AfterUpgrade(after_upgrade::AfterUpgradeArguments),
 }
@@ -32,6 +37,7 @@ pub fn run(command: &KubernetesCommand, log_level: Option<&str>) -> Result<ExitC
     match command {
         KubernetesCommand::Node(arguments) => return node::run(arguments, log_level),
         KubernetesCommand::BeforeUpgrade(arguments) => block_on(before_upgrade::run(arguments))?,
+        KubernetesCommand::ReplaceDown(arguments) => block_on(replace_down::run(arguments))?,
         KubernetesCommand::AfterUpgrade(arguments) => block_on(after_upgrade::run(arguments))?,
     }
     Ok(ExitCode::SUCCESS)

@@ -12,7 +12,7 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::block_on;
 
 use super::api;
-use super::layout::{CLIENTS_PORT, CONTROLLER_PORT, EXTERNAL_PORT, Layout, NODES_PORT};
+use super::layout::{CLIENTS_PORT, CONTROLLER_PORT, EXTERNAL_PORT, Layout, Member, NODES_PORT};
 use super::users::Users;
 use crate::server::{self, ServerArguments};
 
@@ -25,58 +25,84 @@ pub struct NodeArguments {
     /// This pod.
     #[arg(long, value_name = "NAME")]
     pod: String,
-    /// The host for clients outside of Kubernetes; {index} stands for the pod's index.
-    #[arg(long, value_name = "HOST")]
-    external_host: Option<String>,
-    /// External port of pod 0, if each pod has its own port.
-    #[arg(long, value_name = "PORT", requires = "external_host")]
-    first_node_port: Option<u16>,
+    #[command(flatten)]
+    shared: SharedArguments,
     /// Kubernetes node label to use as broker.rack.
     #[arg(long, value_name = "LABEL", requires = "machine")]
     rack_label: Option<String>,
     /// The Kubernetes node on which this pod runs.
     #[arg(long, value_name = "NAME")]
     machine: Option<String>,
+}
+
+/// The flags of a node that the hook before an upgrade also gets, in order to validate the same settings.
+#[derive(Debug, Args)]
+pub struct SharedArguments {
+    /// The host for clients outside of Kubernetes; {index} stands for the pod's index.
+    #[arg(long, value_name = "HOST")]
+    external_host: Option<String>,
+    /// External port of pod 0, if each pod has its own port.
+    #[arg(long, value_name = "PORT", requires = "external_host")]
+    first_node_port: Option<u16>,
     /// A mounted Secret with the users that a new cluster starts with.
     #[arg(long, value_name = "DIR")]
     users: Option<PathBuf>,
 }
 
 pub fn run(arguments: &NodeArguments, log_level: Option<&str>) -> Result<ExitCode, Failure> {
-    let mut settings = arguments.settings_of_index()?;
+    let NodeArguments { properties, layout, shared, .. } = arguments;
+    let mut node = shared.server_arguments(properties, layout, arguments.member()?)?;
     if let Some((machine, label)) = arguments.machine.as_ref().zip(arguments.rack_label.as_ref()) {
-        settings.push((node::BROKER_RACK.name(), rack(machine, label)?));
+        node.overrides.push((node::BROKER_RACK.name().to_owned(), rack(machine, label)?));
     }
-    if let Some(directory) = &arguments.users {
-        // `helm install --wait` runs the hook only when all is ready, also applications that log in.
-        settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(directory)?.as_initial_users()));
-    }
-    settings.extend(super_users(&arguments.properties)?.map(|users| (node::SUPER_USERS.name(), users)));
-    let overrides = settings.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
-    let properties = Some(arguments.properties.clone());
-    Ok(server::run(&ServerArguments { properties, overrides, log_format: None }, log_level))
+    Ok(server::run(&node, log_level))
 }
 
 impl NodeArguments {
-    fn settings_of_index(&self) -> Result<Vec<(&'static str, String)>, Failure> {
+    fn member(&self) -> Result<Member, Failure> {
         let (layout, pod) = (&self.layout, &self.pod);
         let foreign = || Failure::Usage(format!("--pod {pod}: expected a name like {}-0", layout.stateful_set));
-        let index = layout.index_of(pod).ok_or_else(foreign)?;
-        let is_controller = index < layout.controllers;
-        let inside = |name, port| (name, port, layout.address(index, port));
-        let mut listeners = vec![inside("CLIENTS", CLIENTS_PORT), inside("NODES", NODES_PORT)];
-        listeners.extend(is_controller.then(|| inside("CONTROLLER", CONTROLLER_PORT)));
-        if let Some(host) = &self.external_host {
-            let port = self.first_node_port.map_or(Some(CLIENTS_PORT), |first| first.checked_add(index));
-            let port = port.ok_or_else(|| Failure::Usage(format!("--first-node-port leaves no port for {pod}")))?;
-            let host = host.replace("{index}", &index.to_string());
-            listeners.push(("EXTERNAL", EXTERNAL_PORT, join_host_port(&host, port)));
+        layout.member_of(pod).ok_or_else(foreign)
+    }
+}
+
+impl SharedArguments {
+    pub fn server_arguments(
+        &self,
+        properties: &Path,
+        layout: &Layout,
+        member: Member,
+    ) -> Result<ServerArguments, Failure> {
+        let mut settings = self.settings_of(layout, member)?;
+        if let Some(directory) = &self.users {
+            // `helm install --wait` runs the hook only when all is ready, also applications that log in.
+            settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(directory)?.as_initial_users()));
+        }
+        settings.extend(super_users(properties)?.map(|users| (node::SUPER_USERS.name(), users)));
+        let overrides = settings.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        Ok(ServerArguments { properties: Some(properties.to_owned()), overrides, log_format: None, check: false })
+    }
+
+    fn settings_of(&self, layout: &Layout, member: Member) -> Result<Vec<(&'static str, String)>, Failure> {
+        let inside = |name, port| (name, port, layout.address(member, port));
+        let mut listeners = Vec::new();
+        if member.is_broker {
+            listeners.extend([inside("CLIENTS", CLIENTS_PORT), inside("NODES", NODES_PORT)]);
+        }
+        listeners.extend(member.is_controller.then(|| inside("CONTROLLER", CONTROLLER_PORT)));
+        if let Some(host) = self.external_host.as_ref().filter(|_| member.is_broker) {
+            let port = self.first_node_port.map_or(Some(CLIENTS_PORT), |first| first.checked_add(member.index));
+            let no_port =
+                || Failure::Usage(format!("--first-node-port leaves no port for {}", layout.pod_name(member)));
+            let host = host.replace("{index}", &member.index.to_string());
+            listeners.push(("EXTERNAL", EXTERNAL_PORT, join_host_port(&host, port.ok_or_else(no_port)?)));
         }
         let texts = listeners.iter().map(|(name, port, at)| (format!("{name}://:{port}"), format!("{name}://{at}")));
         let (bound, advertised): (Vec<_>, Vec<_>) = texts.unzip();
+        let roles = [member.is_broker.then_some("broker"), member.is_controller.then_some("controller")];
         Ok(vec![
-            (node::NODE_ID.name(), index.to_string()),
-            (node::PROCESS_ROLES.name(), if is_controller { "broker,controller" } else { "broker" }.to_owned()),
+            (node::NODE_ID.name(), member.node_id().to_string()),
+            (node::PROCESS_ROLES.name(), Vec::from_iter(roles.into_iter().flatten()).join(",")),
             (node::CONTROLLER_QUORUM_VOTERS.name(), layout.voters()),
             (node::LISTENERS.name(), bound.join(",")),
             (node::ADVERTISED_LISTENERS.name(), advertised.join(",")),
@@ -120,7 +146,8 @@ mod tests {
     fn values(flags: &str) -> Result<Vec<String>, Failure> {
         let line = format!("node file --stateful-set k-1 --domain d --controllers 2 {flags}");
         let matches = NodeArguments::augment_args(Command::new("node")).try_get_matches_from(line.split(' ')).unwrap();
-        let settings = NodeArguments::from_arg_matches(&matches).unwrap().settings_of_index()?;
+        let arguments = NodeArguments::from_arg_matches(&matches).unwrap();
+        let settings = arguments.shared.settings_of(&arguments.layout, arguments.member()?)?;
         Ok(settings.into_iter().map(|(_, value)| value).collect())
     }
 
@@ -132,6 +159,15 @@ mod tests {
         let advertised = "CLIENTS://k-1-2.d:9092,NODES://k-1-2.d:9094";
         assert_eq!(values("--pod k-1-2").unwrap(), ["2", "broker", voters, bound, advertised]);
         assert!(values("--pod k-1").is_err());
+    }
+
+    #[test]
+    fn dedicated_controllers_have_their_own_ids_and_no_broker() {
+        let of = |pod| values(&format!("--dedicated-controllers --external-host h --pod {pod}")).unwrap();
+        let voters = "1000@k-1-controller-0.d:9093,1001@k-1-controller-1.d:9093";
+        assert_eq!(of("k-1-controller-1")[..4], ["1001", "controller", voters, "CONTROLLER://:9093"]);
+        assert_eq!(of("k-1-0")[..3], ["0", "broker", voters]);
+        assert!(values("--pod k-1-controller-1").is_err());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use raftsman_client::{Client, ClientOptions};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::ClientProperties;
 
-use super::layout::{CONTROLLER_PORT, Layout, NODES_PORT};
+use super::layout::Layout;
 
 #[derive(Debug, Args)]
 pub struct Release {
@@ -24,12 +24,12 @@ pub struct Release {
 
 impl Release {
     pub async fn brokers(&self) -> Result<Client, Failure> {
-        Ok(Client::connect(&self.layout.servers(NODES_PORT), self.options()?).await?)
+        Ok(Client::connect(&self.layout.broker_servers(self.replicas), self.options()?).await?)
     }
 
     pub async fn controllers(&self) -> Result<Client, Failure> {
         let options = ClientOptions { at_controllers: true, ..self.options()? };
-        Ok(Client::connect(&self.layout.servers(CONTROLLER_PORT), options).await?)
+        Ok(Client::connect(&self.layout.controller_servers(), options).await?)
     }
 
     fn options(&self) -> Result<ClientOptions, Failure> {

@@ -88,6 +88,25 @@ impl HttpClient {
         headers: &'a [(&str, &str)],
         body: Option<Bytes>,
     ) -> BoxFuture<'a, Result<(StatusCode, Bytes), HttpError>> {
+        self.request(if body.is_some() { Method::POST } else { Method::GET }, below, headers, body)
+    }
+
+    /// Like [`send`](Self::send), but sends a DELETE.
+    pub fn delete<'a>(
+        &'a self,
+        below: &'a str,
+        headers: &'a [(&str, &str)],
+    ) -> BoxFuture<'a, Result<(StatusCode, Bytes), HttpError>> {
+        self.request(Method::DELETE, below, headers, None)
+    }
+
+    fn request<'a>(
+        &'a self,
+        method: Method,
+        below: &'a str,
+        headers: &'a [(&str, &str)],
+        body: Option<Bytes>,
+    ) -> BoxFuture<'a, Result<(StatusCode, Bytes), HttpError>> {
         Box::pin(async move {
             // Reject `.` and `..` segments, because URL normalization would send the request to another resource.
             if below.split(['/', '?']).any(|segment| matches!(segment, "." | "..")) {
@@ -98,7 +117,6 @@ impl HttpClient {
                 _ => format!("{}{below}", self.to_string().trim_end_matches('/')),
             };
             let connected = Arc::new(Notify::new());
-            let method = if body.is_some() { Method::POST } else { Method::GET };
             let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
             let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
             // Implement both timeouts here. `read_timeout` must start once the connection is established, which reqwest

@@ -1,3 +1,5 @@
+{{/* `helm upgrade --reuse-values` does not add the defaults of newer values, so templates read those as in (.Values.a).b. */}}
+
 {{- define "raftsman.name" -}}
 {{- $usual := contains .Chart.Name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) -}}
 {{- .Values.fullnameOverride | default $usual -}}
@@ -18,13 +20,42 @@
 {{ include "raftsman.name" . }}-0.{{ include "raftsman.podDomain" . }}:9094
 {{- end }}
 
-{{- define "raftsman.clientProtocol" -}}
+{{/* Whether the values pin an image whose program lacks the newer probe and hooks. */}}
+{{- define "raftsman.hasOldImage" -}}
+{{ if regexMatch "^v?0\\.[0-3]\\.[0-9]" .Values.image.tag }}true{{ end }}
+{{- end }}
+
+{{/* The protocol of a listener for clients that has no `authentication`. */}}
+{{- define "raftsman.defaultProtocol" -}}
 {{ if .Values.users.existingSecret }}SASL_SSL{{ else if .Values.tls.existingSecret }}SSL{{ else }}PLAINTEXT{{ end }}
+{{- end }}
+
+{{/* Takes the context, and "clients" or "external". Returns that listener's protocol, authentication and caSecret. */}}
+{{- define "raftsman.listener" -}}
+{{- $values := (first .).Values }}
+{{- $own := get $values (last .) | default dict }}
+{{- $chosen := empty $own.authentication | ternary ($values.clients | default dict) $own }}
+{{- $protocol := include "raftsman.defaultProtocol" (first .) }}
+{{- if $chosen.authentication }}
+  {{- $protocol = eq $chosen.authentication "oauth" | ternary "SASL_SSL" "SSL" }}
+{{- else if and $own.tlsSecret (eq $protocol "PLAINTEXT") }}
+  {{- $protocol = "SSL" }}
+{{- end }}
+{{- toJson (dict "protocol" $protocol "authentication" ($chosen.authentication | default "") "caSecret" ($chosen.caSecret | default "")) }}
+{{- end }}
+
+{{/* The enabled listeners for clients, by name. */}}
+{{- define "raftsman.listeners" -}}
+clients: {{ include "raftsman.listener" (list . "clients") }}
+{{- if .Values.external.enabled }}
+external: {{ include "raftsman.listener" (list . "external") }}
+{{- end }}
 {{- end }}
 
 {{/* What a rolling update cannot change. The hook before an upgrade compares it with the StatefulSet's annotation. */}}
 {{- define "raftsman.fixed" -}}
-controllers={{ .Values.controllers }}, security.protocol={{ include "raftsman.clientProtocol" . }}
+controllers={{ .Values.controllers }}{{ if (.Values.dedicatedControllers).enabled }} (dedicated){{ end -}}
+, security.protocol={{ include "raftsman.defaultProtocol" . }}
 {{- end }}
 
 {{- define "raftsman.releaseLabels" -}}
@@ -35,6 +66,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "raftsman.selector" -}}
 {{ include "raftsman.releaseLabels" . }}
 app.kubernetes.io/component: node
+{{- end }}
+
+{{/* Takes the context, and "broker" or "controller". A StatefulSet's selector cannot change, so only dedicated pods have a role. */}}
+{{- define "raftsman.roleSelector" -}}
+{{ include "raftsman.selector" (first .) }}
+{{- if ((first .).Values.dedicatedControllers).enabled }}
+raftsman/role: {{ last . }}
+{{- end }}
 {{- end }}
 
 {{/* Takes the context and what follows the name. The labels come last, so that more can be added. */}}

@@ -1,3 +1,8 @@
+{{/* The seconds after a pod's start until everybody resolves its name. Kubernetes takes a few to publish the address. */}}
+{{- define "raftsman.dnsDelay" -}}
+{{ if .Values.dnsCacheSeconds }}{{ add .Values.dnsCacheSeconds 5 }}{{ else }}0{{ end }}
+{{- end }}
+
 {{/* Settings that `config` may replace. */}}
 {{- define "raftsman.defaultSettings" -}}
 {{- $copies := min 3 .Values.replicas }}
@@ -9,7 +14,9 @@ share.coordinator.state.topic.replication.factor: {{ $copies }}
 min.insync.replicas: {{ $inSync }}
 transaction.state.log.min.isr: {{ $inSync }}
 share.coordinator.state.topic.min.isr: {{ $inSync }}
-{{- if .Values.tls.existingSecret }}
+{{- /* A broker can be in sync while its clients still have its previous address. */}}
+leader.imbalance.check.interval.seconds: {{ max 10 (include "raftsman.dnsDelay" .) }}
+{{- if or .Values.tls.existingSecret .Values.external.tlsSecret }}
 ssl.allow.san.changes: true
 {{- end }}
 {{- if .Values.users.existingSecret }}
@@ -19,12 +26,14 @@ sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 
 {{/* Settings that follow from other values. */}}
 {{- define "raftsman.ownSettings" -}}
-{{- $clients := include "raftsman.clientProtocol" . }}
-{{- $nodes := trimPrefix "SASL_" $clients }}
+{{- $listeners := include "raftsman.listeners" . | fromYaml }}
+{{- $clients := $listeners.clients.protocol }}
+{{- $external := ($listeners.external).protocol | default $clients }}
+{{- $nodes := include "raftsman.defaultProtocol" . | trimPrefix "SASL_" }}
 {{- $name := include "raftsman.name" . }}
 {{- $inNamespace := print $name "." .Release.Namespace }}
 log.dirs: /var/lib/raftsman
-listener.security.protocol.map: CLIENTS:{{ $clients }},EXTERNAL:{{ $clients }},NODES:{{ $nodes }},CONTROLLER:{{ $nodes }}
+listener.security.protocol.map: CLIENTS:{{ $clients }},EXTERNAL:{{ $external }},NODES:{{ $nodes }},CONTROLLER:{{ $nodes }}
 inter.broker.listener.name: NODES
 controller.listener.names: CONTROLLER
 config.providers: env,dir
@@ -54,6 +63,26 @@ listener.name.controller.ssl.client.auth: required
 listener.name.{{ $listener }}.ssl.keystore.location: /etc/secrets/tls
 {{- end }}
 {{- end }}
+{{- end }}
+{{- if and .Values.external.enabled .Values.external.tlsSecret }}
+listener.name.external.ssl.keystore.location: /etc/secrets/external-tls
+{{- end }}
+{{- $hasOauth := false }}
+{{- range $listener, $values := $listeners }}
+{{- if eq $values.authentication "mtls" }}
+listener.name.{{ $listener }}.ssl.client.auth: required
+listener.name.{{ $listener }}.ssl.truststore.location: /etc/secrets/{{ $listener }}-ca/ca.crt
+{{- else if eq $values.authentication "oauth" }}
+{{- $hasOauth = true }}
+listener.name.{{ $listener }}.sasl.enabled.mechanisms: OAUTHBEARER
+{{- end }}
+{{- end }}
+{{- if $hasOauth }}
+sasl.oauthbearer.jwks.endpoint.url: {{ required "authentication=oauth needs oauth.jwksUrl" (.Values.oauth).jwksUrl | quote }}
+sasl.oauthbearer.expected.issuer: {{ required "authentication=oauth needs oauth.issuer" (.Values.oauth).issuer | quote }}
+sasl.oauthbearer.expected.audience: {{ required "authentication=oauth needs oauth.audience" (.Values.oauth).audience | quote }}
+{{- else if values (.Values.oauth | default dict) | compact }}
+  {{- fail "oauth protects no listener: set clients.authentication or external.authentication to oauth" }}
 {{- end }}
 {{- if .Values.users.existingSecret }}
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -90,6 +119,7 @@ They are copied last, so that they win over the same setting in a file.
 {{/* The server.properties of all pods. `raftsman kubernetes node` adds what differs between them. */}}
 {{- define "raftsman.serverProperties" -}}
 {{- $all := dict }}
+{{- $isInsideOpen := and (or .Values.tls.existingSecret .Values.external.authentication) (not (.Values.clients).authentication) }}
 {{- $own := include "raftsman.ownSettings" . | fromYaml }}
 {{- range list (include "raftsman.defaultSettings" . | fromYaml) .Values.config }}
   {{- include "raftsman.flatten" (dict "from" . "into" $all "prefix" "") }}
@@ -98,8 +128,8 @@ They are copied last, so that they win over the same setting in a file.
   {{- range .Values.users.admins }}
     {{- $_ := set $all "super.users" (print "User:" . ";" (get $all "super.users")) }}
   {{- end }}
-{{- else if and .Values.tls.existingSecret (not (regexMatch "(?i)ssl.client.auth|authorizer.class" (toJson (list (keys $all) .Values.env)))) }}
-  {{- /* Only nodes have certificates. Their listener would turn on logins that no client can pass. */}}
+{{- else if and $isInsideOpen (not (regexMatch "(?i)ssl.client.auth|authorizer.class" (toJson (list (keys $all) .Values.env)))) }}
+  {{- /* The listeners for nodes and for external clients would turn on logins that no client in Kubernetes can pass. */}}
   {{- $_ := merge $all (dict "console.login.enable" "false" "schema.registry.login.enable" "false" "http.proxy.login.enable" "false") }}
 {{- end }}
 {{- $derived := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "controller.quorum.voters" }}
@@ -112,4 +142,21 @@ They are copied last, so that they win over the same setting in a file.
 {{- range $key, $value := $all }}
 {{ $key }}={{ $value | trim | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
 {{- end }}
+{{- end }}
+
+{{/* For tools in the pods, at port 9094. */}}
+{{- define "raftsman.adminProperties" -}}
+{{- if .Values.tls.existingSecret -}}
+security.protocol=SSL
+ssl.keystore.location=/etc/secrets/tls
+ssl.truststore.location=/etc/secrets/tls/ca.crt
+{{- else -}}
+security.protocol=PLAINTEXT
+{{- end }}
+{{- end }}
+
+{{/* A pod mounts its own annotations, so that it keeps its settings until it is replaced. */}}
+{{- define "raftsman.settingsAnnotations" -}}
+raftsman/server.properties: {{ print (include "raftsman.serverProperties" . | trim) "\n" | toJson }}
+raftsman/admin.properties: {{ print (include "raftsman.adminProperties" .) "\n" | toJson }}
 {{- end }}

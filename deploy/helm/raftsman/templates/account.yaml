@@ -3,6 +3,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "raftsman.metadata" (list . "") | nindent 2 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 {{- if .Values.rackLabel }}
 {{- $role := printf "%s:%s:racks" .Release.Namespace $name | quote }}
 ---

@@ -1,9 +1,14 @@
 {{- /* Applies the Secret with the users, and unregisters the brokers that were scaled away. */}}
 {{- $hooks := "post-upgrade,post-rollback" }}
-{{- $arguments := list }}
+{{- $arguments := include "raftsman.release" . | fromYamlArray }}
 {{- if .Values.users.existingSecret }}
-  {{- /* Kept volumes may have other users than the Secret. */}}
-  {{- $hooks = print "post-install," $hooks }}
-  {{- $arguments = list "--users=/etc/secrets/users" (ternary "--delete-other-users" "" .Values.users.deleteOthers) | compact }}
+  {{- $arguments = concat $arguments (list "--users=/etc/secrets/users" (ternary "--delete-other-users" "" .Values.users.deleteOthers) | compact) }}
 {{- end }}
-{{- include "raftsman.hook" (dict "root" . "command" "after-upgrade" "hooks" $hooks "arguments" $arguments) }}
+{{- if (.Values.apply).file }}
+  {{- $arguments = append $arguments "--await-brokers" }}
+{{- end }}
+{{- if or .Values.users.existingSecret (.Values.apply).file }}
+  {{- /* Kept volumes may have other users than the Secret, and `apply` needs the brokers. */}}
+  {{- $hooks = print "post-install," $hooks }}
+{{- end }}
+{{- include "raftsman.job" (dict "root" . "name" "after-upgrade" "command" (list "kubernetes" "after-upgrade") "hooks" $hooks "arguments" $arguments) }}

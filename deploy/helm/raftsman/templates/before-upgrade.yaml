@@ -1,31 +1,36 @@
-{{- /* Refuses upgrades that would lose replicas or split the cluster. Its account may only read the StatefulSet. */}}
-{{- define "raftsman.hookAccountMetadata" -}}
-{{ include "raftsman.metadata" (list . "-before-upgrade") }}
-annotations:
-  helm.sh/hook: pre-upgrade,pre-rollback
-  helm.sh/hook-weight: "-1"
-  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- /* Refuses upgrades that have invalid settings, or would stop writes, lose replicas or split the cluster. */}}
+{{- $hooks := "pre-upgrade,pre-rollback" }}
+{{- $job := dict "root" . "name" "before-upgrade" "hooks" $hooks "command" (list "kubernetes" "before-upgrade") }}
+{{- $_ := set $job "account" (print (include "raftsman.name" .) "-before-upgrade") }}
+{{- $arguments := print (include "raftsman.release" .) "\n" (include "raftsman.target" .) | fromYamlArray }}
+{{- $arguments = append $arguments (print "--fixed=" (include "raftsman.fixed" .)) }}
+{{- if not (include "raftsman.hasOldImage" .) }}
+  {{- with regexFind "\nmin.insync.replicas=[0-9]+\n" (include "raftsman.serverProperties" .) }}
+    {{- $arguments = append $arguments (print "--min-insync-replicas=" (regexFind "[0-9]+" .)) }}
+  {{- end }}
+  {{- with .Values.allowDegradedUpgrade }}
+    {{- $arguments = append $arguments (print "--allow-degraded=" .) }}
+  {{- end }}
+  {{- if ne (toString .Values.checkSettings) "false" }}
+    {{- $arguments = concat $arguments (list "--properties=/etc/raftsman/server.properties") (include "raftsman.nodeFlags" . | fromYamlArray) }}
+    {{- /* The pod has to start although a Secret is missing, or a claim is attached elsewhere. */}}
+    {{- $env := include "raftsman.nodeEnv" . | fromYamlArray }}
+    {{- range $env }}
+      {{- range pick (.valueFrom | default dict) "secretKeyRef" "configMapKeyRef" }}{{ $_ := set . "optional" true }}{{ end }}
+    {{- end }}
+    {{- $volumes := list }}
+    {{- range deepCopy (.Values.extraVolumes | default list) }}
+      {{- range append ((.projected).sources | default list) . }}
+        {{- range pick . "secret" "configMap" }}{{ $_ := set . "optional" true }}{{ end }}
+      {{- end }}
+      {{- $volumes = append $volumes (hasKey . "persistentVolumeClaim" | ternary (dict "name" .name "emptyDir" dict) .) }}
+    {{- end }}
+    {{- $_ := set $job "env" $env }}
+    {{- $_ := set $job "volumes" $volumes }}
+    {{- $_ := set $job "mounts" .Values.extraVolumeMounts }}
+  {{- end }}
 {{- end }}
-{{- $account := print (include "raftsman.name" .) "-before-upgrade" -}}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  {{- include "raftsman.hookAccountMetadata" . | nindent 2 }}
+{{- $annotations := dict "helm.sh/hook" $hooks "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- include "raftsman.jobAccount" (dict "root" . "name" "before-upgrade" "annotations" $annotations "verbs" (list "get")) }}
 ---
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- include "raftsman.hookAccountMetadata" . | nindent 2 }}
-rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ include "raftsman.name" . }}], verbs: [get]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- include "raftsman.hookAccountMetadata" . | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $account }}}
-subjects:
-  - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ quote .Release.Namespace }}}
----
-{{- $arguments := list (print "--namespace=" .Release.Namespace) (print "--fixed=" (include "raftsman.fixed" .)) }}
-{{ include "raftsman.hook" (dict "root" . "command" "before-upgrade" "hooks" "pre-upgrade,pre-rollback" "arguments" $arguments "account" $account) }}
+{{ include "raftsman.job" (set $job "arguments" $arguments) }}

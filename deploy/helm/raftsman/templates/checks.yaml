@@ -3,17 +3,53 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,47}$" $name) }}
   {{- fail (printf "the name %s must begin with a letter and have at most 48 lowercase letters, digits and dashes: set fullnameOverride" $name) }}
 {{- end }}
+{{- $isDedicated := (.Values.dedicatedControllers).enabled | default false }}
+{{- if and $isDedicated (gt (len $name) 41) }}
+  {{- fail (printf "with dedicatedControllers, the name %s may have at most 41 characters: set fullnameOverride" $name) }}
+{{- end }}
+{{- /* A claim has the labels of its StatefulSet's selector, and outlasts `helm uninstall`. */}}
+{{- with ((lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print "data-" $name "-0")).metadata).labels }}
+  {{- if and (eq (get . "app.kubernetes.io/component") "node") (ne (hasKey . "raftsman/role") $isDedicated) }}
+    {{- fail (printf "the volumes of %s belong to a cluster with dedicatedControllers.enabled=%v, which cannot be changed: keep that value, or install another cluster and copy the data" $name (not $isDedicated)) }}
+  {{- end }}
+{{- end }}
 {{- /* The hook before an upgrade knows only the new name, and would take this for a first installation. */}}
 {{- if .Release.IsUpgrade }}
 {{- $selector := include "raftsman.selector" . | fromYaml }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-  {{- if and (deepEqual .spec.selector.matchLabels $selector) (ne .metadata.name $name) }}
+  {{- $labels := .spec.selector.matchLabels | default dict }}
+  {{- if and (deepEqual (omit $labels "raftsman/role") $selector) (ne (get $labels "raftsman/role") "controller") (ne .metadata.name $name) }}
     {{- fail (printf "these values would replace the cluster %s with an empty one named %s: pass all values again, with fullnameOverride=%[1]s" .metadata.name $name) }}
   {{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values }}
-{{- if lt (int .replicas) (int .controllers) }}
+{{- if and (include "raftsman.hasOldImage" $) (or $isDedicated (.apply).file .allowDegradedUpgrade) }}
+  {{- fail (printf "dedicatedControllers, apply and allowDegradedUpgrade need a newer image than %s: remove image.tag" .image.tag) }}
+{{- end }}
+{{- range $listener := list "clients" "external" }}
+  {{- $values := get $.Values $listener | default dict }}
+  {{- if and $values.authentication (not (or $.Values.tls.existingSecret $values.tlsSecret)) }}
+    {{- fail (printf "%s.authentication needs tls.existingSecret%s" $listener (eq $listener "external" | ternary " or external.tlsSecret" "")) }}
+  {{- end }}
+  {{- if ne (eq ($values.authentication | default "") "mtls") (not (empty $values.caSecret)) }}
+    {{- fail (printf "%s.authentication=mtls and %[1]s.caSecret need each other" $listener) }}
+  {{- end }}
+{{- end }}
+{{- $volumes := concat (list "config" "data" "tmp") (include "raftsman.secrets" $ | fromJson | keys) }}
+{{- $extra := list }}
+{{- range .extraVolumes }}
+  {{- if has .name (concat $volumes $extra) }}
+    {{- fail (printf "extraVolumes: the name %s is taken; choose another" .name) }}
+  {{- end }}
+  {{- $extra = append $extra .name }}
+{{- end }}
+{{- range .extraVolumeMounts }}
+  {{- if not (has .name $extra) }}
+    {{- fail (printf "extraVolumeMounts: extraVolumes has no volume %s" .name) }}
+  {{- end }}
+{{- end }}
+{{- if and (not $isDedicated) (lt (int .replicas) (int .controllers)) }}
   {{- fail (printf "replicas=%v is less than controllers=%v. For a new cluster with one or two pods, set controllers=1" .replicas .controllers) }}
 {{- end }}
 {{- if and .users.existingSecret (not .tls.existingSecret) }}

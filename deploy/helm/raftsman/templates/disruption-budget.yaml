@@ -1,3 +1,4 @@
+{{- /* One budget covers brokers and dedicated controllers, because a broker cannot hand over its partitions without a quorum. */ -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

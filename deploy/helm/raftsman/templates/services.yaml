@@ -6,7 +6,7 @@ spec:
   # A login to the console and a consumer of the REST Proxy exist on one pod only.
   sessionAffinity: ClientIP
   selector:
-    {{- include "raftsman.selector" . | nindent 4 }}
+    {{- include "raftsman.roleSelector" (list . "broker") | nindent 4 }}
   ports:
     {{- range $port, $number := include "raftsman.ports" . | fromYaml }}
     - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
@@ -18,7 +18,7 @@ metadata:
   {{- include "raftsman.metadata" (list . "-nodes") | nindent 2 }}
 spec:
   clusterIP: None
-  # Pods have to find each other in order to become ready.
+  # Pods have to find each other in order to become ready, and a broker may lead some partitions while it is not ready.
   publishNotReadyAddresses: true
   selector:
     {{- include "raftsman.selector" . | nindent 4 }}

@@ -5,9 +5,7 @@ metadata:
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation
-    {{- with .Values.jobAnnotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "raftsman.jobAnnotations" . | nindent 4 }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 280
@@ -18,7 +16,7 @@ spec:
       command: [/bin/sh, -ec]
       args:
         - |
-          servers={{ if .Values.users.existingSecret }}{{ include "raftsman.adminServer" . }}{{ else }}{{ include "raftsman.host" . }}:9092{{ end }}
+          servers={{ if or .Values.users.existingSecret (.Values.clients).authentication }}{{ include "raftsman.adminServer" . }}{{ else }}{{ include "raftsman.host" . }}:9092{{ end }}
           run() { raftsman "$@" --bootstrap-server $servers --command-config /etc/raftsman/admin.properties; }
           until run health; do sleep 5; done
           topic=helm-test-$(cat /proc/sys/kernel/random/uuid)
