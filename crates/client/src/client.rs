@@ -41,6 +41,8 @@ type Slot = Arc<Mutex<Option<Arc<Connection>>>>;
 #[derive(Debug, Clone)]
 pub struct Client {
     inner: Arc<Inner>,
+    /// The broker that is tried first for requests that any broker can serve.
+    preferred: Option<i32>,
 }
 
 #[derive(Debug)]
@@ -103,7 +105,13 @@ impl Client {
             renewed_at: std::sync::Mutex::new(Instant::now()),
             turn: AtomicUsize::new(0),
         };
-        Ok(Client { inner: Arc::new(inner) })
+        Ok(Client { inner: Arc::new(inner), preferred: None })
+    }
+
+    /// A clone that reads the metadata of one broker instead of rotating, as long as it can connect to that broker.
+    #[must_use]
+    pub fn preferring(&self, node_id: i32) -> Client {
+        Client { inner: self.inner.clone(), preferred: Some(node_id) }
     }
 
     pub fn options(&self) -> &ClientOptions {
@@ -190,6 +198,9 @@ impl Client {
             let in_turn = if metadata.brokers.is_empty() { candidates.len() } else { metadata.brokers.len() };
             let turn = self.inner.turn.fetch_add(1, Ordering::Relaxed) % in_turn.max(1);
             candidates[..in_turn].rotate_left(turn);
+            if let Some(preferred) = self.preferred {
+                candidates.stable_sort_by_key(|(id, ..)| *id != preferred);
+            }
             if self.inner.options.at_controllers {
                 // In Kafka only the active controller handles all request types.
                 candidates.stable_sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));

@@ -149,6 +149,22 @@ impl Client {
         topics.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect()
     }
 
+    /// The settings of several topics or groups, with the synonyms of each. Returns a result for each name.
+    ///
+    /// # Errors
+    /// No server responded.
+    pub async fn describe_configs_of_many(
+        &self,
+        kind: ResourceKind,
+        names: &[&str],
+    ) -> Result<Vec<Result<Vec<ConfigEntry>, ClientError>>, ClientError> {
+        let resources = names.iter().map(|name| described(kind, name)).collect();
+        let request = DescribeConfigsRequest { resources, include_synonyms: true, ..DescribeConfigsRequest::default() };
+        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?;
+        let found = |name: &&str| response.results.iter().find(|result| result.resource_name.as_str() == *name);
+        Ok(names.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect())
+    }
+
     /// One setting of topics, by topic. Topics that are rejected or have no value are left out.
     ///
     /// # Errors
@@ -199,19 +215,8 @@ impl Client {
         resource: &ConfigResource,
         changes: &[ConfigChange],
     ) -> Result<(), ClientError> {
-        let configs = changes.iter().map(|change| {
-            let (name, config_operation, value) = match change {
-                ConfigChange::Set(name, value) => (name, 0, Some(Str::copy_from(value))),
-                ConfigChange::Delete(name) => (name, 1, None),
-            };
-            AlterableConfig { name: Str::copy_from(name), config_operation, value }
-        });
-        let changed = AlterConfigsResource {
-            resource_type: resource.kind as i8,
-            resource_name: Str::copy_from(&resource.name),
-            configs: configs.collect(),
-        };
-        let request = IncrementalAlterConfigsRequest { resources: vec![changed], validate_only: false };
+        let request =
+            IncrementalAlterConfigsRequest { resources: vec![altered(resource, changes)], validate_only: false };
         let connection = match broker {
             Some(node_id) => self.broker(node_id).await?,
             None => self.any_connection().await?,
@@ -220,6 +225,28 @@ impl Client {
         let result = response.responses.first().ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
         let what = || format!("changing settings of {:?} {}", resource.kind, resource.name);
         check(result.error_code, result.error_message.as_deref(), what)
+    }
+
+    /// Changes settings of several topics or groups in one request, or with `validate_only` checks the changes. Returns
+    /// a result for each resource.
+    ///
+    /// # Errors
+    /// No server responded.
+    pub async fn alter_configs_of_many(
+        &self,
+        changes: &[(ConfigResource, Vec<ConfigChange>)],
+        validate_only: bool,
+    ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
+        let resources = changes.iter().map(|(resource, changes)| altered(resource, changes)).collect();
+        let request = IncrementalAlterConfigsRequest { resources, validate_only };
+        let response = self.ask_any(&request, INCREMENTAL_ALTER_CONFIGS_VERSION, "changing settings").await?;
+        let results = changes.iter().map(|(ConfigResource { kind, name }, _)| {
+            let mut results = response.responses.iter();
+            let result = results.find(|it| it.resource_type == *kind as i8 && it.resource_name.as_str() == name);
+            let result = result.ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
+            check(result.error_code, result.error_message.as_deref(), || format!("changing settings of {name}"))
+        });
+        Ok(results.collect())
     }
 
     /// The names of all resources of a kind that have settings.
@@ -236,6 +263,21 @@ impl Client {
 
 fn described(kind: ResourceKind, name: &str) -> DescribeConfigsResource {
     DescribeConfigsResource { resource_type: kind as i8, resource_name: Str::copy_from(name), configuration_keys: None }
+}
+
+fn altered(resource: &ConfigResource, changes: &[ConfigChange]) -> AlterConfigsResource {
+    let configs = changes.iter().map(|change| {
+        let (name, config_operation, value) = match change {
+            ConfigChange::Set(name, value) => (name, 0, Some(Str::copy_from(value))),
+            ConfigChange::Delete(name) => (name, 1, None),
+        };
+        AlterableConfig { name: Str::copy_from(name), config_operation, value }
+    });
+    AlterConfigsResource {
+        resource_type: resource.kind as i8,
+        resource_name: Str::copy_from(&resource.name),
+        configs: configs.collect(),
+    }
 }
 
 fn entries(result: &DescribeConfigsResult) -> Result<Vec<ConfigEntry>, ClientError> {

@@ -33,6 +33,27 @@ impl Client {
     /// # Errors
     /// The controller rejected the request, or no server responded.
     pub async fn alter_quotas(&self, entity: &QuotaEntity, changes: &[(&str, Option<f64>)]) -> Result<(), ClientError> {
+        self.request_quotas(entity, changes, false).await
+    }
+
+    /// Checks that [`alter_quotas`](Self::alter_quotas) would succeed.
+    ///
+    /// # Errors
+    /// The controller rejected the request, or no server responded.
+    pub async fn validate_quotas(
+        &self,
+        entity: &QuotaEntity,
+        changes: &[(&str, Option<f64>)],
+    ) -> Result<(), ClientError> {
+        self.request_quotas(entity, changes, true).await
+    }
+
+    async fn request_quotas(
+        &self,
+        entity: &QuotaEntity,
+        changes: &[(&str, Option<f64>)],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
         let entity = entity.iter().map(|(entity_type, name)| EntityData {
             entity_type: Str::copy_from(entity_type),
             entity_name: name.as_deref().map(Str::copy_from),
@@ -43,7 +64,7 @@ impl Client {
             remove: value.is_none(),
         });
         let entries = vec![EntryData { entity: entity.collect(), ops: ops.collect() }];
-        let request = AlterClientQuotasRequest { entries, validate_only: false };
+        let request = AlterClientQuotasRequest { entries, validate_only };
         let response = self.ask_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
         let result = response.entries.first().ok_or_else(|| self.silent("AlterClientQuotas"))?;
         check(result.error_code, result.error_message.as_deref(), || "changing quotas".to_owned())

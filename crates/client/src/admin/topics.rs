@@ -56,27 +56,45 @@ impl Client {
     /// # Errors
     /// The broker returned an error, such as `TOPIC_ALREADY_EXISTS`, or no server responded.
     pub async fn create_topic(&self, topic: &NewTopic, validate_only: bool) -> Result<(), ClientError> {
-        let by_hand = !topic.assignments.is_empty();
-        let assignments = topic.assignments.iter().zip(0..);
-        let creatable = CreatableTopic {
-            name: Str::copy_from(&topic.name),
-            num_partitions: if by_hand { -1 } else { topic.partitions.unwrap_or(-1) },
-            replication_factor: if by_hand { -1 } else { topic.replication_factor.unwrap_or(-1) },
-            assignments: assignments
-                .map(|(brokers, partition_index)| CreatableReplicaAssignment {
-                    partition_index,
-                    broker_ids: brokers.clone(),
-                })
-                .collect(),
-            configs: topic.configs.iter().map(config).collect(),
-        };
-        let request = CreateTopicsRequest { topics: vec![creatable], timeout_ms: self.timeout_ms(), validate_only };
         self.until_accepted(|| async {
-            let response = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
-            let result = response.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
-            check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
+            let mut results = self.request_topics(std::slice::from_ref(topic), validate_only).await?;
+            results.pop().unwrap_or_else(|| Err(self.silent("CreateTopics")))
         })
         .await
+    }
+
+    /// Like [`create_topic`](Self::create_topic) for several topics in one request. Returns a result for each.
+    ///
+    /// # Errors
+    /// No server responded.
+    pub async fn create_topics(
+        &self,
+        topics: &[NewTopic],
+        validate_only: bool,
+    ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
+        let mut results = self.request_topics(topics, validate_only).await?;
+        for (topic, result) in topics.iter().zip(&mut results) {
+            if result.as_ref().is_err_and(is_postponed) {
+                *result = self.create_topic(topic, validate_only).await;
+            }
+        }
+        Ok(results)
+    }
+
+    async fn request_topics(
+        &self,
+        topics: &[NewTopic],
+        validate_only: bool,
+    ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
+        let timeout_ms = self.timeout_ms();
+        let request = CreateTopicsRequest { topics: topics.iter().map(creatable).collect(), timeout_ms, validate_only };
+        let response = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
+        let results = topics.iter().map(|topic| {
+            let result = response.topics.iter().find(|result| result.name.as_str() == topic.name);
+            let result = result.ok_or_else(|| self.silent("CreateTopics"))?;
+            check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
+        });
+        Ok(results.collect())
     }
 
     /// Deletes a topic.
@@ -123,11 +141,28 @@ impl Client {
         count: i32,
         assignments: &[Vec<i32>],
     ) -> Result<(), ClientError> {
+        self.request_partitions(name, count, assignments, false).await
+    }
+
+    /// Checks that [`create_partitions`](Self::create_partitions) would succeed.
+    ///
+    /// # Errors
+    /// The broker rejected the request, or no server responded.
+    pub async fn validate_partitions(&self, name: &str, count: i32) -> Result<(), ClientError> {
+        self.request_partitions(name, count, &[], true).await
+    }
+
+    async fn request_partitions(
+        &self,
+        name: &str,
+        count: i32,
+        assignments: &[Vec<i32>],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
         let by_hand = assignments.iter().map(|brokers| CreatePartitionsAssignment { broker_ids: brokers.clone() });
         let assignments = (!assignments.is_empty()).then(|| by_hand.collect());
         let topic = CreatePartitionsTopic { name: Str::copy_from(name), count, assignments };
-        let request =
-            CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only: false };
+        let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only };
         self.until_accepted(|| async {
             let response = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
             let result = response.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
@@ -146,12 +181,7 @@ impl Client {
         let mut retry = Retry::new(self.options(), self.options().api_timeout);
         loop {
             match call().await {
-                Err(error)
-                    if matches!(error.code(), Some(ErrorCode::ThrottlingQuotaExceeded | ErrorCode::NotController))
-                        && !retry.is_over() =>
-                {
-                    retry.pause(|| error.to_string()).await?;
-                }
+                Err(error) if is_postponed(&error) && !retry.is_over() => retry.pause(|| error.to_string()).await?,
                 done => return done,
             }
         }
@@ -202,6 +232,27 @@ impl Client {
                 _ => return Ok(Some(all)),
             }
         }
+    }
+}
+
+fn is_postponed(error: &ClientError) -> bool {
+    matches!(error.code(), Some(ErrorCode::ThrottlingQuotaExceeded | ErrorCode::NotController))
+}
+
+fn creatable(topic: &NewTopic) -> CreatableTopic {
+    let by_hand = !topic.assignments.is_empty();
+    let assignments = topic.assignments.iter().zip(0..);
+    CreatableTopic {
+        name: Str::copy_from(&topic.name),
+        num_partitions: if by_hand { -1 } else { topic.partitions.unwrap_or(-1) },
+        replication_factor: if by_hand { -1 } else { topic.replication_factor.unwrap_or(-1) },
+        assignments: assignments
+            .map(|(brokers, partition_index)| CreatableReplicaAssignment {
+                partition_index,
+                broker_ids: brokers.clone(),
+            })
+            .collect(),
+        configs: topic.configs.iter().map(config).collect(),
     }
 }
 
