@@ -2,6 +2,7 @@
 //! starts that must fail, killed nodes, failed and lost disks, and metrics.
 
 mod all_killed;
+pub mod apply;
 pub mod backup;
 mod bad_input;
 mod bad_start;

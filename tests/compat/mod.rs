@@ -4,6 +4,7 @@
 //! read back every acked record, in order, and only once if the producer is idempotent.
 //! `install.sh` installs the clients in `target/compat`.
 
+mod apply;
 mod browser;
 pub mod clients;
 mod confluent;

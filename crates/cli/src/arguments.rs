@@ -2,6 +2,7 @@ use std::ffi::OsString;
 
 use clap::{Args, Parser, Subcommand};
 use raftsman_tools::addressing::profiles;
+use raftsman_tools::declarative::{apply, export};
 use raftsman_tools::short;
 
 /// A Kafka cluster and its tools in one program.
@@ -52,6 +53,10 @@ pub enum Command {
     /// Create and inspect job queues, and retry their failed jobs.
     #[command(alias = "queue")]
     Queues(short::queues::Arguments),
+    /// Make topics, group settings, ACLs and quotas match a YAML file.
+    Apply(apply::Arguments),
+    /// Print topics, group settings, ACLs and quotas as a YAML file.
+    Export(export::Arguments),
     /// Save and select the addresses and credentials of clusters.
     #[command(alias = "profiles")]
     Profile(profiles::Arguments),

@@ -7,7 +7,7 @@ use raftsman_settings::syntax::similar;
 
 /// Raftsman's own commands by task. All other commands are Kafka's tools.
 const TASKS: [(&str, &[&str]); 5] = [
-    ("Everyday work", &["topics", "produce", "consume", "groups", "queues", "schemas"]),
+    ("Everyday work", &["topics", "produce", "consume", "groups", "queues", "schemas", "apply", "export"]),
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
     ("Operate and migrate", &["health", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quarantine", "quorum", "resume-deletion", "skip-corrupt"]),

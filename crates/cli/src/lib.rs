@@ -37,6 +37,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use raftsman_tools::addressing::profiles;
+use raftsman_tools::declarative::{apply, export};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
 use raftsman_tools::short;
@@ -95,6 +96,8 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Consume(command) => short::consume::run(&command),
         Command::Queues(command) => short::queues::run(&command),
         Command::Groups(command) => short::groups::run(&command),
+        Command::Apply(command) => apply::run(&command),
+        Command::Export(command) => export::run(&command),
         Command::Profile(command) => profiles::run(&command),
         Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),

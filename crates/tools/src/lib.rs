@@ -13,6 +13,7 @@ mod console_consumer;
 mod console_producer;
 mod console_share_consumer;
 mod consumer_groups;
+pub mod declarative;
 mod delegation_tokens;
 mod delete_records;
 pub mod departure;

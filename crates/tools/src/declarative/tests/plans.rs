@@ -1,0 +1,222 @@
+use std::collections::BTreeSet;
+
+use raftsman_client::{ConfigEntry, ConfigSource, ConfigSynonym};
+use raftsman_types::CollectMap;
+
+use super::spec;
+use crate::declarative::execute::batches;
+use crate::declarative::plan::plan;
+use crate::declarative::risk::Flag;
+use crate::declarative::state::{Config, State, TopicState};
+use crate::declarative::values::Scope;
+
+/// A cluster with an authorizer that has what this file declares.
+fn cluster(text: &str) -> State {
+    let present = spec(text);
+    let defaults = [("retention.ms", "1000"), ("retention.bytes", "-1"), ("cleanup.policy", "delete")];
+    let defaults = defaults.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map();
+    let config = |overrides| Config { overrides, defaults: defaults.clone(), ..Config::default() };
+    let topics = present.topics.into_iter().flatten().map(|(name, topic)| {
+        let config = config(topic.config);
+        (name, TopicState { partitions: 3, replication_factors: BTreeSet::from([3]), is_mirror: false, config })
+    });
+    State {
+        topics: topics.collect_map(),
+        groups: present.groups.into_iter().flatten().map(|(name, own)| (name, config(own))).collect_map(),
+        acls: Some(present.acls.unwrap_or_default()),
+        allows_everyone: Some(false),
+        quotas: present.quotas.into_iter().flatten().map(|(entity, own)| (entity, config(own))).collect_map(),
+        ..State::default()
+    }
+}
+
+fn printed(text: &str, state: &State, prunes: bool) -> String {
+    let plan = plan(&spec(text), state, prunes);
+    let mut lines = Vec::from_iter(plan.changes.iter().map(ToString::to_string));
+    lines.extend(plan.problems.iter().map(|problem| format!("ERROR {problem}")));
+    lines.extend(plan.warnings.iter().map(|warning| format!("WARN {warning}")));
+    lines.join("\n")
+}
+
+fn topic(config: &str) -> String {
+    format!("topics: [{{name: t, config: {{{config}}}}}]")
+}
+
+fn flags(text: &str, state: &State) -> Vec<Option<Flag>> {
+    plan(&spec(text), state, false).changes.iter().map(|change| change.risk.map(|risk| risk.flag)).collect()
+}
+
+#[test]
+fn only_settings_that_can_lose_data_need_the_flag() {
+    for (before, after, needs_flag) in [
+        ("retention.ms: 500", "retention.ms: 499", true),
+        ("retention.ms: 500", "retention.ms: 501", false),
+        ("retention.ms: 500", "retention.ms: -1", false),
+        ("retention.ms: -1", "retention.ms: 999999", true),
+        ("", "retention.ms: 999", true),
+        ("", "retention.ms: 1000", false),
+        ("retention.ms: 1001", "", true),
+        ("retention.ms: 1000", "", false),
+        ("", "retention.bytes: 1000000000000", true),
+        ("retention.bytes: 5", "", false),
+        ("cleanup.policy: compact", "", true),
+        ("", "cleanup.policy: compact", true),
+        ("", "cleanup.policy: delete", false),
+        ("remote.storage.enable: true", "remote.storage.enable: false", true),
+        ("remote.storage.enable: false", "remote.storage.enable: true", false),
+        ("min.insync.replicas: 2", "min.insync.replicas: 1", true),
+        ("unclean.leader.election.enable: false", "unclean.leader.election.enable: true", true),
+        ("segment.ms: 5", "segment.ms: 1", false),
+        // The defaults of these settings are unknown.
+        ("delete.retention.ms: 5", "", true),
+        ("", "delete.retention.ms: 5", true),
+        ("remote.storage.enable: true", "", true),
+    ] {
+        let expected = [needs_flag.then_some(Flag::DataLoss)];
+        assert_eq!(flags(&topic(after), &cluster(&topic(before))), expected, "{before} -> {after}");
+    }
+}
+
+#[test]
+fn partitions_only_grow_and_replicas_stay() {
+    let state = cluster(&topic(""));
+    for (entry, expected) in [
+        ("partitions: 4", "~ topic t: partitions 3 -> 4  [--allow-new-partitions: moves keys to other partitions]"),
+        ("partitions: 2", "ERROR topic t: has 3 partitions, and their number can only grow"),
+        ("replication-factor: 2", "ERROR topic t: has the replication factor 3, and apply moves no replicas"),
+    ] {
+        let printed = printed(&format!("topics: [{{name: t, {entry}}}]"), &state, false);
+        assert!(printed.starts_with(expected), "{printed}");
+    }
+    assert_eq!(printed("topics: [{name: t, partitions: 3, replication-factor: 3}]", &state, false), "");
+    let printed = printed("topics: [{name: a.b}, {name: a_b}]", &state, false);
+    assert!(printed.starts_with("+ topic a.b\nERROR topic a_b: collides with a.b"), "{printed}");
+}
+
+#[test]
+fn throttles_and_the_settings_that_a_link_copies_stay() {
+    let mut state = cluster(&topic("leader.replication.throttled.replicas: '0:1', segment.ms: 5, flush.ms: 6"));
+    assert_eq!(
+        printed(&topic(""), &state, true),
+        "~ topic t: flush.ms 6 -> default\n~ topic t: segment.ms 5 -> default"
+    );
+    state.topics.get_mut("t").unwrap().is_mirror = true;
+    assert_eq!(printed(&topic(""), &state, true), "~ topic t: flush.ms 6 -> default");
+}
+
+#[test]
+fn settings_of_other_brokers_are_compared_as_numbers_and_booleans() {
+    let state = cluster(&topic("x.a: 1.0, x.b: true, x.c: 0.5, x.d: text, x.e: 9007199254740993"));
+    let printed = printed(&topic("x.a: 1, x.b: TRUE, x.c: .50, x.d: TEXT, x.e: 9007199254740992"), &state, false);
+    assert_eq!(printed, "~ topic t: x.d text -> TEXT\n~ topic t: x.e 9007199254740993 -> 9007199254740992");
+}
+
+#[test]
+fn defaults_come_from_synonyms_and_sensitive_values_are_never_printed() {
+    let synonym =
+        |name: &str, value: &str, source| ConfigSynonym { name: name.into(), value: Some(value.into()), source };
+    let own = |name: &str, value: &str, inherited: &[ConfigSynonym]| ConfigEntry {
+        name: name.into(),
+        value: Some(value.into()),
+        source: ConfigSource::TOPIC,
+        is_sensitive: false,
+        synonyms: [&[synonym(name, value, ConfigSource::TOPIC)], inherited].concat(),
+    };
+    let entries = [
+        own("retention.ms", "5000", &[synonym("log.retention.hours", "2", ConfigSource::DEFAULT)]),
+        own("retention.bytes", "5000", &[]),
+        own("remote.storage.enable", "false", &[]),
+        ConfigEntry { value: None, is_sensitive: true, ..own("x.secret", "", &[]) },
+    ];
+    let mut state = cluster(&topic(""));
+    state.topics.get_mut("t").unwrap().config = Config::from_entries(Scope::Topic, &entries);
+    let expected = "~ topic t: remote.storage.enable false -> default (false)\n\
+                    ~ topic t: retention.bytes 5000 -> default  [--allow-data-loss: can delete records]\n\
+                    ~ topic t: retention.ms 5000 -> default (7200000)";
+    assert_eq!(printed(&topic(""), &state, false), expected);
+    let printed = printed(&topic("x.secret: hunter4"), &state, false);
+    assert!(printed.contains("ERROR topic t: x.secret is sensitive") && !printed.contains("hunter4"), "{printed}");
+}
+
+#[test]
+fn other_names_stay_unless_their_section_is_pruned() {
+    let state = cluster(
+        "topics: [{name: t, config: {segment.ms: 5}}]
+groups: [{name: g, config: {share.session.timeout.ms: 50000}}]
+acls: [{principal: 'User:a', topic: t, operations: [Read, Write]}, {principal: 'User:b', topic: t, operations: Read}]
+quotas: [{default-user: true, config: {request_percentage: 5}}]",
+    );
+    let file = "topics: []\ngroups: []\nquotas: []\nacls: [{principal: 'User:a', topic: t, operations: Read}]";
+    let own = "- ACL allow User:a Write on topic t  [--allow-access-loss: revokes a permission]";
+    let warnings = "WARN keeping 1 quota that the file omits; see --prune\n\
+                    WARN keeping 1 ACL of principals that the file omits; see --prune";
+    assert_eq!(printed(file, &state, false), format!("{own}\n{warnings}"));
+    let others = "~ group g: share.session.timeout.ms 50000 -> default\n\
+                  ~ quota of the default user: request_percentage 5 -> default";
+    let other_acl = "- ACL allow User:b Read on topic t  [--allow-access-loss: revokes a permission]";
+    assert_eq!(printed(file, &state, true), format!("{others}\n{own}\n{other_acl}"));
+    assert_eq!(printed("topics: [{name: u}]\nacls:", &state, true), "+ topic u");
+}
+
+#[test]
+fn new_acls_need_the_flag_if_they_can_lock_somebody_out() {
+    let acl = |rest: &str| format!("acls: [{{principal: 'User:new', operations: Read, {rest}}}]");
+    let mut state = cluster(
+        "acls:
+- {principal: 'User:a', topic: orders, operations: Read}
+- {principal: 'User:a', topic: team., pattern: prefixed, operations: Read}
+- {principal: 'User:a', group: '*', operations: Read}",
+    );
+    for (rest, is_first) in [
+        ("topic: orders", false),
+        ("topic: team.é", false),
+        ("topic: team.x, pattern: prefixed", false),
+        ("group: any, pattern: prefixed", false),
+        ("topic: other", true),
+        ("topic: orders, pattern: prefixed", true),
+        ("topic: team, pattern: prefixed", true),
+        ("topic: '*'", true),
+        ("transactional-id: orders", true),
+    ] {
+        for allows_everyone in [Some(false), Some(true), None] {
+            state.allows_everyone = allows_everyone;
+            let expected = (is_first && allows_everyone != Some(false)).then_some(Flag::AccessLoss);
+            assert_eq!(flags(&acl(rest), &state), [expected], "{rest} {allows_everyone:?}");
+            assert_eq!(flags(&acl(&format!("{rest}, permission: deny")), &state), [Some(Flag::AccessLoss)]);
+        }
+    }
+    state.acls = None;
+    assert!(
+        printed(&acl("topic: t"), &state, false)
+            .contains("ERROR ACL allow User:new Read on topic t: the cluster has no")
+    );
+    assert_eq!(printed("acls: []", &state, true), "");
+}
+
+#[test]
+fn entries_that_match_no_client_get_a_warning() {
+    let state = cluster("acls: []");
+    for (file, expected) in [
+        ("acls: [{principal: 'user:a', topic: t, operations: Read}]", "spelled User"),
+        ("acls: [{principal: 'User: a', topic: t, operations: Read}]", "a blank"),
+        ("acls: [{principal: 'User:a', topic: t, operations: Read, host: app1}]", "must be an IP address"),
+        ("acls: [{principal: 'User:a', topic: 'team.*', operations: Read}]", "pattern: prefixed"),
+        ("acls: [{principal: 'User:a', group: g, operations: Write}]", "no such operation"),
+        ("quotas: [{user: <default>, config: {request_percentage: 5}}]", "write default-user: true"),
+    ] {
+        let printed = printed(file, &state, false);
+        assert!(printed.split_once("\nWARN ").is_some_and(|(_, warning)| warning.contains(expected)), "{printed}");
+    }
+}
+
+#[test]
+fn new_topics_are_batched_by_number_and_by_partitions() {
+    let sizes = |count: usize, partitions: usize| {
+        let entries = (0..count).map(|number| format!("- {{name: t{number}, partitions: {partitions}}}\n"));
+        let plan = plan(&spec(&format!("topics:\n{}", String::from_iter(entries))), &State::default(), false);
+        Vec::from_iter(batches(&plan.changes, &State::default()).iter().map(|batch| batch.change_count()))
+    };
+    assert_eq!(sizes(250, 1), [100, 100, 50]);
+    assert_eq!(sizes(5, 1000), [2, 2, 1]);
+    assert_eq!(sizes(2, 9000), [1, 1]);
+}

@@ -1,0 +1,123 @@
+//! Gives each setting and value one spelling, so that equivalent values are no drift.
+//!
+//! Only types are checked here. The broker checks names and bounds, which differ between Kafka and Raftsman.
+
+use raftsman_client::QuotaEntity;
+use raftsman_metadata::QuotaKind;
+use raftsman_settings::syntax::elements;
+use raftsman_settings::{ConfigKey, ConfigKind, GroupSettings, TopicConfig, group, retention, topic};
+use raftsman_types::StableSort;
+
+/// Floating point represents all smaller integers exactly.
+pub const MAX_EXACT_INTEGER: i64 = 1 << 53;
+
+/// What has the setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    Topic,
+    Group,
+    Quota,
+}
+
+impl Scope {
+    pub fn key(self, name: &str) -> Option<&'static ConfigKey> {
+        match self {
+            Scope::Topic => TopicConfig::key(name),
+            Scope::Group => GroupSettings::key(name),
+            Scope::Quota => None,
+        }
+    }
+
+    pub fn normalize_name(self, name: &str) -> String {
+        let lowercase = name.trim().to_ascii_lowercase();
+        let known = match self {
+            Scope::Quota => QuotaKind::from_key(&lowercase.replace(['-', '.'], "_")).map(QuotaKind::key),
+            _ => self.key(&lowercase).map(|key| key.name),
+        };
+        known.unwrap_or(name.trim()).to_owned()
+    }
+
+    /// # Errors
+    /// The value has the wrong type. The error says what is expected.
+    pub fn normalize_value(self, name: &str, value: &str) -> Result<String, &'static str> {
+        let value = value.trim();
+        if self == Scope::Quota {
+            let rate = value.replace('_', "").parse::<f64>().ok().filter(|rate| rate.is_finite() && *rate > 0.0);
+            return rate.map(|rate| rate.to_string()).ok_or("a number above 0, without a unit");
+        }
+        let Some(kind) = self.key(name).map(|key| key.kind) else { return Ok(value.to_owned()) };
+        let spelled = |words: &[&str], text: &str| {
+            words.iter().find(|word| word.eq_ignore_ascii_case(text)).map_or(text, |word| word).to_owned()
+        };
+        Ok(match kind {
+            ConfigKind::Boolean => boolean(value).ok_or("true or false")?.to_string(),
+            ConfigKind::Short { .. } | ConfigKind::Int { .. } | ConfigKind::IntOr { .. } | ConfigKind::Long { .. } => {
+                let number = integer(value).ok_or("an integer of at most 64 bits, without a unit")?;
+                retention::normalized(name, &number.to_string()).to_owned()
+            }
+            ConfigKind::Double { .. } => {
+                value.parse::<f64>().ok().filter(|number| number.is_finite()).ok_or("a number")?;
+                kind.canonical(value)
+            }
+            ConfigKind::OneOf(words) | ConfigKind::OneOfAnyCase(words) => spelled(words, value),
+            ConfigKind::ListOf(words) => sorted(elements(value).map(|element| spelled(words, element)).collect()),
+            ConfigKind::List | ConfigKind::ThrottledReplicas => sorted(elements(value).map(str::to_owned).collect()),
+            _ if name == group::SHARE_AUTO_OFFSET_RESET.name() => match value.split_once(':') {
+                Some((strategy, duration)) => format!("{}:{}", strategy.to_lowercase(), duration.to_uppercase()),
+                None => value.to_lowercase(),
+            },
+            _ => value.to_owned(),
+        })
+    }
+
+    /// Compares normalized values. The type of a setting that only the broker knows is guessed from the values.
+    pub fn is_same(self, name: &str, a: &str, b: &str) -> bool {
+        let is_same_literal = || match (integer(a), integer(b)) {
+            (Some(a), Some(b)) => a == b,
+            _ if boolean(a).is_some() => a.eq_ignore_ascii_case(b),
+            _ => a.parse::<f64>().is_ok_and(|a| b.parse() == Ok(a)),
+        };
+        a == b || (self.key(name).is_none() && is_same_literal())
+    }
+}
+
+fn sorted(mut elements: Vec<String>) -> String {
+    elements.stable_sort();
+    elements.dedup();
+    elements.join(",")
+}
+
+/// Also accepts the words of YAML 1.1.
+pub fn boolean(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" => Some(true),
+        "false" | "no" | "off" => Some(false),
+        _ => None,
+    }
+}
+
+/// Also accepts `86_400_000`, `3.0`, and `6.048e+08` as Helm prints it. `1.000` is rejected, because it may mean 1000.
+pub fn integer(text: &str) -> Option<i64> {
+    let text = text.trim().replace('_', "");
+    if !text.contains(['e', 'E']) {
+        return text.strip_suffix(".0").unwrap_or(&text).parse().ok();
+    }
+    let number = text.parse::<f64>().ok()?;
+    (number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER as f64).then_some(number as i64)
+}
+
+/// Gives an IP address one spelling.
+pub fn normalize_entity(mut entity: QuotaEntity) -> QuotaEntity {
+    if let Some(Some(text)) = entity.get_mut(raftsman_metadata::QuotaEntity::IP)
+        && let Some(address) = raftsman_metadata::QuotaEntity::parse_address(text)
+    {
+        *text = address.to_string();
+    }
+    entity
+}
+
+/// Whether reassignments set and remove this topic setting.
+pub fn is_throttle(name: &str) -> bool {
+    [topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name(), topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name()]
+        .contains(&name)
+}
