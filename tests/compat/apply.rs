@@ -10,7 +10,7 @@ const COMMANDS: [&str; 12] = [
     "topics create no -r 1 -c min.cleanable.dirty.ratio=1 -c flush.ms=9223372036854775807 -c retention.bytes=-5",
     "topics create 1e3 -r 1 -c cleanup.policy= -c leader.replication.throttled.replicas=0:1",
     "topics create _schemas -r 1",
-    "kafka-configs --alter --group émails --add-config share.auto.offset.reset=EARLIEST,share.session.timeout.ms=50000",
+    "kafka-configs --alter --group émails --add-config share.auto.offset.reset=earliest,share.session.timeout.ms=50000",
     "kafka-configs --alter --user-defaults --add-config producer_byte_rate=10485760",
     "kafka-configs --alter --user CN=shop,O=Zürich --client-defaults --add-config request_percentage=12.5",
     "kafka-configs --alter --ip 127.0.0.9 --add-config connection_creation_rate=10",

@@ -210,7 +210,7 @@ async fn execute(client: &Client, batches: &[Batch<'_>], source: &Source) -> Res
             Err(failure) => failure.to_string(),
         };
         return Err(Failure::Message(format!(
-            "{reason}\nThe plan is incomplete: at least {done} of its changes were made. Apply the file again for the rest."
+            "{reason}\nThe plan is incomplete: at least {done} of its changes were made. Apply the file again."
         )));
     }
     Ok(())

@@ -54,6 +54,9 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         )));
     }
     gaps.iter().for_each(|gap| complain!("WARN the export is incomplete: {gap}"));
+    if spec == Spec::default() {
+        return Err(Failure::Message("No section could be exported.".to_owned()));
+    }
     let text = String::from_iter(gaps.iter().map(|gap| format!("# Incomplete: {gap}\n"))) + &render(&spec);
     let mut output = stdout().lock();
     output.write_all(text.as_bytes()).and_then(|()| output.flush()).map_err(Failure::output)?;

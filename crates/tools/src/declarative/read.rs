@@ -1,6 +1,7 @@
 //! Reads a [`State`] from a cluster, and records what the user may not see.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use raftsman_client::{
     AclCreation, Client, ClientError, ConfigResource, DeleteAclsFilter, Lane, ResourceKind, link_status,
@@ -9,6 +10,7 @@ use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, Reso
 use raftsman_protocol::EncodeError;
 use raftsman_settings::node;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
+use tokio::time::{Instant, sleep};
 
 use super::spec::{Spec, Topic, is_internal};
 use super::state::{Config, State, TopicState};
@@ -18,6 +20,8 @@ use crate::failure::Failure;
 /// With synonyms, the settings of a topic take about 4 kB of a response.
 const MAX_NAMES_PER_REQUEST: usize = 500;
 const MAX_LISTED: usize = 10;
+/// How long the brokers may be without a controller, as during a rolling restart.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub fn is_denied(error: &ClientError) -> bool {
     use ErrorCode::{ClusterAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed};
@@ -34,6 +38,16 @@ fn is_unsupported(error: &ClientError) -> bool {
 /// # Errors
 /// No broker is reachable and in contact with the controller.
 pub async fn choose_broker(client: &Client) -> Result<Client, Failure> {
+    let deadline = Instant::now() + ELECTION_TIMEOUT;
+    loop {
+        match find_current_broker(client).await {
+            Err(Failure::Message(_)) if Instant::now() < deadline => sleep(client.options().max_retry_backoff).await,
+            chosen => return chosen,
+        }
+    }
+}
+
+async fn find_current_broker(client: &Client) -> Result<Client, Failure> {
     let mut cause = "the cluster has no broker".to_owned();
     for node_id in client.metadata().brokers.keys().copied() {
         if let Err(error) = client.connection(node_id, Lane::Ordinary).await {

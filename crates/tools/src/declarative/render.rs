@@ -55,7 +55,7 @@ fn with_config(mut entry: Entry, config: &Settings) -> Entry {
     entry
 }
 
-/// Numbers and booleans have no quotes, unless a program such as Helm would change them by reading and writing the file.
+/// Numbers and booleans have no quotes, unless a program such as Helm would rewrite them.
 fn value(text: &str) -> String {
     let is_exact = |number: f64| number.abs() < MAX_EXACT_INTEGER as f64 && number.to_string() == text;
     if text == "true" || text == "false" || text.parse().is_ok_and(is_exact) { text.to_owned() } else { quoted(text) }

@@ -47,7 +47,7 @@ impl Scope {
         }
         let Some(kind) = self.key(name).map(|key| key.kind) else { return Ok(value.to_owned()) };
         let spelled = |words: &[&str], text: &str| {
-            words.iter().find(|word| word.eq_ignore_ascii_case(text)).map_or(text, |word| word).to_owned()
+            words.iter().copied().find(|word| word.eq_ignore_ascii_case(text)).unwrap_or(text).to_owned()
         };
         Ok(match kind {
             ConfigKind::Boolean => boolean(value).ok_or("true or false")?.to_string(),
