@@ -1,6 +1,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
+use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::power::{Boot, LoopDisk, LoopDisks, freeze};
 use raftsman_testkit::{ClusterOptions, ProcessCluster};
 
@@ -21,6 +23,11 @@ pub struct Machines {
 impl Machines {
     /// Starts the cluster with this `log.durability`.
     pub fn start(durability: &str) -> Machines {
+        Machines::start_with(durability, None)
+    }
+
+    /// Starts the cluster on disks that add `sync_delay` to each sync.
+    pub fn start_with(durability: &str, sync_delay: Option<Duration>) -> Machines {
         let loop_disks = LoopDisks::new();
         let settings = [
             ("log.durability", durability),
@@ -33,7 +40,12 @@ impl Machines {
             // Frees the space of deleted topics soon, because the disks are small.
             ("log.segment.delete.delay.ms", "1000"),
         ];
-        let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(3, &settings));
+        let options = ClusterOptions { has_faulty_disks: sync_delay.is_some(), ..ClusterOptions::new(3, &settings) };
+        let mut cluster = ProcessCluster::prepare(&options);
+        if let Some(delay) = sync_delay {
+            let fault = DiskFault::Slow(DiskCall::Flush, DiskFiles::All, delay);
+            cluster.disks.iter().for_each(|disk| disk.add_fault(fault));
+        }
         let disks: Vec<LoopDisk> =
             cluster.nodes.iter().map(|node| loop_disks.disk(&format!("node-{}", node.id), DISK_BYTES)).collect();
         for (node, disk) in cluster.nodes.iter_mut().zip(&disks) {
@@ -68,6 +80,15 @@ impl Machines {
         }
         self.cluster.wait_until_listening();
         leftovers
+    }
+
+    /// Whether a node has started more than one flush thread, which it does when its syncs overlap.
+    pub fn has_overlapping_syncs(&self) -> bool {
+        self.cluster.nodes.iter().filter_map(|node| node.process_id()).any(|process_id| {
+            let threads = std::fs::read_dir(format!("/proc/{process_id}/task")).expect("the node runs").flatten();
+            let names = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
+            names.filter(|name| name.trim() == "flusher").count() > 1
+        })
     }
 
     /// The log directory of the node with this index.

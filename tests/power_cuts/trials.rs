@@ -50,6 +50,19 @@ fn all_nodes_lose_nothing_in_many_trials() {
     trials("flushed", 10, |_| vec![0, 1, 2]).assert_nothing_lost();
 }
 
+#[test]
+#[ignore = "long: several power cuts, and needs root"]
+fn all_nodes_lose_nothing_while_syncs_overlap() {
+    require(&[Need::Root]);
+    let mut machines = Machines::start_with("flushed", Some(Duration::from_millis(2)));
+    let mut findings = Findings::default();
+    for number in 0..trial_count(5) {
+        trial(&mut machines, number, &[0, 1, 2], &mut StdRng::seed_from_u64(number as u64), &mut findings);
+    }
+    assert!(machines.has_overlapping_syncs(), "the trials have not tested what they should");
+    findings.assert_nothing_lost();
+}
+
 /// The other replicas have the records that the node lost. Its new boot id shows that it may have
 /// lost some.
 #[test]

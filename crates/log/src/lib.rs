@@ -109,7 +109,7 @@ pub use error::{AppendError, LogError, ReadError, StorageError, segment_base_off
 pub use flush::FlushTicket;
 pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
-pub use journal::{Journal, JournalCommit};
+pub use journal::{Journal, JournalCommit, PendingCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
     PreviousShutdown, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub,

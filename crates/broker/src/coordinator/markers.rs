@@ -6,7 +6,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join, join_all, ready};
 use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_coordinator::transactions::Partition;
-use raftsman_replica::{ReplicaManager, TransactionMarker};
+use raftsman_replica::{HeldWakes, ReplicaManager, TransactionMarker};
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
@@ -74,7 +74,10 @@ impl MarkerWriter {
     /// Writes the marker into partitions that this broker leads. All markers are appended before any commit is awaited,
     /// so that they are flushed together.
     pub(crate) async fn write_here(&self, marker: &Marker) -> Vec<(Partition, ErrorCode)> {
-        let written: Vec<_> = marker.partitions.iter().map(|partition| self.write_one(marker, partition)).collect();
+        let written: Vec<_> = {
+            let _held = HeldWakes::begin();
+            marker.partitions.iter().map(|partition| self.write_one(marker, partition)).collect()
+        };
         let outcomes = join_all(written).await.into_iter().map(|outcome| outcome.err().unwrap_or(ErrorCode::None));
         marker.partitions.iter().cloned().zip(outcomes).collect()
     }

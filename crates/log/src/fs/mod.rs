@@ -59,7 +59,7 @@ pub enum OpenMode {
     Create,
     /// Read and write. A missing file is created, and an existing file is truncated to length 0.
     Truncate,
-    /// Like `Create`, with direct I/O where the file system allows it. Writes must be whole 4 KiB
+    /// Like `ReadWrite`, with direct I/O where the file system allows it. Writes must be whole 4 KiB
     /// blocks from aligned memory.
     Direct,
 }

@@ -80,10 +80,10 @@ impl FileSystem for RealFs {
         options.read(true);
         match mode {
             OpenMode::Read => {}
-            OpenMode::ReadWrite => {
+            OpenMode::ReadWrite | OpenMode::Direct => {
                 options.write(true);
             }
-            OpenMode::Create | OpenMode::Direct => {
+            OpenMode::Create => {
                 options.write(true).create(true);
             }
             OpenMode::Truncate => {
@@ -424,6 +424,7 @@ mod tests {
         let (place, fs) = (tempfile::tempdir().unwrap(), RealFs::portable());
         for mode in [OpenMode::Create, OpenMode::Direct] {
             let path = place.path().join(format!("{mode:?}"));
+            std::fs::write(&path, []).unwrap();
             let file = fs.open(&path, mode).unwrap();
             file.preallocate(1 << 20).unwrap();
             file.write_all_at(&content(1), 0).unwrap();

@@ -64,7 +64,7 @@ pub(super) struct JournalFile {
     pub(super) capacity: u64,
     /// A range that includes every block that records have filled with zeros.
     zeroed: Option<Range<u64>>,
-    file: Arc<dyn File>,
+    pub(super) file: Arc<dyn File>,
 }
 
 impl JournalFile {
@@ -75,7 +75,8 @@ impl JournalFile {
         generation: Generation,
     ) -> Result<JournalFile, StorageError> {
         let path = generation.path(directory);
-        let file = fs.open(&path, OpenMode::Direct).context("create", &path)?;
+        fs.open(&path, OpenMode::Create).context("create", &path)?;
+        let file = fs.open(&path, OpenMode::Direct).context("open", &path)?;
         Ok(JournalFile { generation, path, capacity: 0, zeroed: None, file })
     }
 
@@ -103,15 +104,12 @@ impl JournalFile {
         self.file.sync_data().sync_context(&self.path)
     }
 
-    pub(super) fn write_durably(&mut self, frame: &[u8], position: u64) -> Result<(), StorageError> {
+    /// Must be called for each frame, so that [`reuse`](Self::reuse) can replace the blocks that it fills with zeros.
+    pub(super) fn note_frame(&mut self, frame: &[u8], position: u64) {
         let end = position + frame.len() as u64;
-        // The last block must stay unused. Only `Entry::Forget` can get this far.
-        self.grow(end + BLOCK_BYTES as u64)?;
         if frame.chunks(BLOCK_BYTES).any(is_zeroed) {
             self.zeroed.get_or_insert(position..end).end = end;
         }
-        self.file.write_all_at(frame, position).context("write", &self.path)?;
-        self.file.sync_data().sync_context(&self.path)
     }
 
     /// Durably invalidates all entries by renaming the file for the generation after `active`, which has a new salt.
@@ -153,6 +151,10 @@ pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), St
 pub(super) struct AlignedBuffer(Vec<u8>);
 
 impl AlignedBuffer {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     /// Returns an aligned slice of `length` bytes. It holds zeros or data from an earlier use.
     pub(super) fn first(&mut self, length: usize) -> &mut [u8] {
         if self.0.len() < length + BLOCK_BYTES {

@@ -8,6 +8,10 @@
 //! | entry | kind (1), topic id (16), partition (4), offset (8) |
 //! | after kind 1 | position (8), length (4), batches |
 //!
+//! A frame that is written while earlier ones are not durable yet begins with an *overlap marker*. That is an entry of
+//! kind 2 for partition -1 of the topic ID 0, whose offset is the position of the first such frame. Releases up to 0.3.0
+//! read it as an entry without effect.
+//!
 //! The salt is a random number in the file's name, and changes whenever the file is reused. A frame is valid only with
 //! the current salt, so a replay never accepts a frame from an earlier use, or record data that looks like a frame.
 //!
@@ -26,6 +30,8 @@ const ENTRY_HEADER_BYTES: usize = 29;
 const WRITE_HEADER_BYTES: usize = 12;
 const WRITE: u8 = 1;
 const FORGET: u8 = 2;
+const OVERLAP_MARKER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([0; 16])), partition: -1 };
+pub(super) const OVERLAP_MARKER_BYTES: usize = ENTRY_HEADER_BYTES;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Entry {
@@ -37,6 +43,11 @@ pub(super) enum Entry {
 }
 
 impl Entry {
+    /// Returns the first entry of a frame that may become durable before the frames from `position` on.
+    pub(super) fn overlap_marker(position: u64) -> Entry {
+        Entry::Forget { at: OVERLAP_MARKER, below: position as Offset }
+    }
+
     pub(super) fn encoded_bytes(&self) -> usize {
         match self {
             Entry::Write { chunks, .. } => ENTRY_HEADER_BYTES + WRITE_HEADER_BYTES + length_of(chunks),
@@ -104,20 +115,31 @@ pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
 /// entries and the position where decoding stopped.
 ///
 /// # Errors
-/// Returns the position of a corrupt frame. An invalid frame that is followed by a valid frame is corrupt rather than
-/// torn, because each frame is durable before the next is written.
+/// Returns the position of a corrupt frame. An invalid frame is corrupt rather than torn if a later frame was written
+/// after it had become durable. Other later frames are ignored, because no commit has depended on them.
 pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize), usize> {
     let mut entries = Vec::new();
     let mut position = 0;
     while let Some(mut body) = frame_at(salt, file, position) {
         let next = position + frame_bytes(body.len());
+        take_overlap_marker(&mut body);
         while !body.is_empty() {
             entries.push(Entry::decode(&mut body).ok_or(position)?);
         }
         position = next;
     }
-    let is_followed = (position..file.len()).step_by(BLOCK_BYTES).any(|later| frame_at(salt, file, later).is_some());
-    if is_followed { Err(position) } else { Ok((entries, position)) }
+    let mut later_frames = (position..file.len()).step_by(BLOCK_BYTES).filter_map(|later| frame_at(salt, file, later));
+    let was_durable =
+        later_frames.any(|mut body| take_overlap_marker(&mut body).is_none_or(|pending| pending > position as u64));
+    if was_durable { Err(position) } else { Ok((entries, position)) }
+}
+
+/// Removes the overlap marker from the start of a frame's entries, if there is one, and returns its position.
+fn take_overlap_marker(body: &mut Bytes) -> Option<u64> {
+    let mut rest = body.clone();
+    let Entry::Forget { at: OVERLAP_MARKER, below } = Entry::decode(&mut rest)? else { return None };
+    *body = rest;
+    Some(below as u64)
 }
 
 pub(super) fn is_zeroed(block: &[u8]) -> bool {

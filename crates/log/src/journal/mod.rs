@@ -11,6 +11,7 @@
 mod deferred;
 mod file;
 mod format;
+mod frames;
 mod head;
 mod replay;
 
@@ -26,8 +27,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use raftsman_records::Chunks;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use self::file::{AlignedBuffer, Generation, JournalFile};
-use self::format::{BLOCK_BYTES, Entry, encode_frame, frame_bytes};
+use self::file::{Generation, JournalFile};
+use self::format::{BLOCK_BYTES, Entry, OVERLAP_MARKER_BYTES, encode_frame, frame_bytes};
+use self::frames::{FrameCount, Frames};
 use self::head::Head;
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError, StorageError};
@@ -44,15 +46,16 @@ const GROWTH: u64 = 8;
 const FREE_SPACE_FACTOR: u64 = 16;
 
 /// A write-ahead log shared by all logs of a log directory; see the module documentation. Its mutexes must be locked in
-/// this order: `other`, `writer`, `queue`.
+/// this order: `other`, `active`, `queue`.
 #[derive(Debug)]
 pub struct Journal {
     fs: Arc<dyn FileSystem>,
     directory: PathBuf,
     exists: AtomicBool,
     other: Mutex<Option<OtherFile>>,
-    /// The active file and its write position. This lock is held during each write.
-    writer: Mutex<Writer>,
+    /// Held while a frame is added, and to keep frames from being added.
+    active: Mutex<Option<JournalFile>>,
+    frames: Frames,
     /// The entries waiting to be written. This lock is never held during I/O, so threads can queue entries even while
     /// the disk is stalled.
     queue: Mutex<Queue>,
@@ -71,19 +74,11 @@ struct OtherFile {
 type Partitions = BTreeMap<TopicIdPartition, Offset>;
 
 #[derive(Debug, Default)]
-struct Writer {
-    file: Option<JournalFile>,
-    position: u64,
-    buffer: AlignedBuffer,
-    failed: Option<StorageError>,
-}
-
-#[derive(Debug, Default)]
 struct Queue {
     entries: Vec<Entry>,
-    /// The encoded size of the queued entries plus the entries that are being written.
+    /// The encoded size of `entries`.
     bytes: usize,
-    /// Copies of the writer's position and file capacity, readable without the writer's lock.
+    /// The position of the next frame in the active file.
     position: u64,
     capacity: u64,
     has_rejected: bool,
@@ -92,7 +87,12 @@ struct Queue {
     previous: Partitions,
 }
 
-/// Proof that all entries queued before a call to [`Journal::commit`] are durable.
+/// A commit that has begun. It has no frame yet if an earlier write has to be repeated first.
+#[derive(Debug)]
+#[must_use]
+pub struct PendingCommit(Option<FrameCount>);
+
+/// Proof that all entries queued before a commit began are durable.
 #[derive(Debug)]
 pub struct JournalCommit(());
 
@@ -114,7 +114,8 @@ impl Journal {
             directory,
             exists: AtomicBool::new(false),
             other: Mutex::default(),
-            writer: Mutex::default(),
+            active: Mutex::default(),
+            frames: Frames::default(),
             queue: Mutex::default(),
         }
     }
@@ -127,7 +128,7 @@ impl Journal {
     pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks) -> bool {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
-        let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
+        let end = queue.position + frame_bytes(OVERLAP_MARKER_BYTES + queue.bytes + entry.encoded_bytes()) as u64;
         // The last sixteenth of the file is reserved for `Entry::Forget`. `Journal::forget` therefore needs no new disk
         // space, and works even when the disk is full.
         let fits = end + BLOCK_BYTES as u64 <= queue.capacity - queue.capacity / 16;
@@ -143,34 +144,76 @@ impl Journal {
     /// # Errors
     /// An I/O error. Unless the error is transient, all later commits fail with the same error.
     pub fn commit(&self) -> Result<JournalCommit, LogError> {
-        self.write_queued(&mut lock(&self.writer))?;
+        self.finish_commit(self.begin_commit())
+    }
+
+    /// Begins a commit of the entries that are queued now. Any number of commits can be pending, and their writes
+    /// overlap if different threads finish them.
+    pub fn begin_commit(&self) -> PendingCommit {
+        // `finish_commit` tries again, and reports the error.
+        PendingCommit(self.add_frame().ok())
+    }
+
+    /// Returns once this commit and all that began before it are durable.
+    ///
+    /// # Errors
+    /// As for [`Journal::commit`].
+    pub fn finish_commit(&self, commit: PendingCommit) -> Result<JournalCommit, LogError> {
+        self.make_durable(commit)?;
         Ok(JournalCommit(()))
     }
 
-    fn write_queued(&self, writer: &mut Writer) -> Result<(), StorageError> {
-        if let Some(error) = &writer.failed {
-            return Err(error.clone());
-        }
-        let (entries, bytes) = {
-            let mut queue = lock(&self.queue);
-            let next = Vec::with_capacity(queue.entries.len());
-            (std::mem::replace(&mut queue.entries, next), queue.bytes)
+    fn make_durable(&self, commit: PendingCommit) -> Result<(), StorageError> {
+        let count = match commit.0 {
+            Some(count) => count,
+            None => self.drain_frames().and_then(|()| self.add_frame())?,
         };
-        let Some(file) = writer.file.as_mut().filter(|_| !entries.is_empty()) else { return Ok(()) };
-        let frame = writer.buffer.first(frame_bytes(bytes));
-        encode_frame(file.generation.salt, &entries, frame);
-        if let Err(error) = file.write_durably(frame, writer.position) {
-            // The write failed, so requeue its entries. The next frame is written at the same position and includes
-            // them, so it is long enough to overwrite all that is left of the failed frame.
-            lock(&self.queue).entries.splice(..0, entries);
-            writer.failed = (!error.is_transient()).then(|| error.clone());
-            return Err(error);
+        self.frames.make_durable(&*self.fs, count)
+    }
+
+    fn drain_frames(&self) -> Result<(), StorageError> {
+        self.frames.make_durable(&*self.fs, self.frames.count())
+    }
+
+    /// Encodes the queued entries, if there are any, as the next frame.
+    fn add_frame(&self) -> Result<FrameCount, StorageError> {
+        let mut active = lock(&self.active);
+        loop {
+            let first_pending = self.frames.first_pending_position()?;
+            let mut queue = lock(&self.queue);
+            let Some(file) = active.as_mut().filter(|_| !queue.entries.is_empty()) else { break };
+            let position = queue.position;
+            let length = frame_bytes(first_pending.map_or(0, |_| OVERLAP_MARKER_BYTES) + queue.bytes);
+            // The last block must stay unused. Only `Entry::Forget` can get this far.
+            let needed = position + (length + BLOCK_BYTES) as u64;
+            if needed > file.capacity {
+                drop(queue);
+                self.grow(file, needed)?;
+                continue;
+            }
+            let next = Vec::with_capacity(queue.entries.len() + 1);
+            let mut entries = std::mem::replace(&mut queue.entries, next);
+            queue.bytes = 0;
+            queue.position += length as u64;
+            drop(queue);
+            entries.splice(..0, first_pending.map(Entry::overlap_marker));
+            self.frames.add(position, length, |frame| {
+                encode_frame(file.generation.salt, &entries, frame);
+                file.note_frame(frame, position);
+            });
+            break;
         }
-        writer.position += frame.len() as u64;
-        let mut queue = lock(&self.queue);
-        queue.bytes -= bytes;
-        queue.position = writer.position;
-        Ok(())
+        Ok(self.frames.count())
+    }
+
+    fn grow(&self, active: &mut JournalFile, capacity: u64) -> Result<(), StorageError> {
+        // Growing syncs the file through a handle that the frames use too.
+        self.drain_frames()?;
+        active.grow(capacity).inspect_err(|error| {
+            if !error.is_transient() {
+                self.frames.fail(error.clone());
+            }
+        })
     }
 
     /// Returns whether the journal may have entries for the partition's segments with a base offset less than `below`.
@@ -190,7 +233,7 @@ impl Journal {
             return Ok(());
         }
         lock(&self.queue).push(Entry::Forget { at, below });
-        self.write_queued(&mut lock(&self.writer))?;
+        self.make_durable(self.begin_commit())?;
         let queue = &mut *lock(&self.queue);
         for lowest in [&mut queue.current, &mut queue.previous].into_iter().filter_map(|file| file.get_mut(&at)) {
             *lowest = below.max(*lowest);
@@ -201,6 +244,11 @@ impl Journal {
     /// Returns whether the active file is full or nearly full. If so, call [`Journal::turn`] soon to switch files.
     pub fn is_crowded(&self) -> bool {
         lock(&self.queue).is_crowded()
+    }
+
+    /// Returns how many logs have entries in the active file.
+    pub fn active_logs(&self) -> usize {
+        lock(&self.queue).current.len()
     }
 
     /// Returns whether the journal has entries that a log may still need after a crash.
@@ -224,28 +272,28 @@ impl Journal {
             *other = Some(self.create(FIRST_FILE_BYTES.min(max_file_bytes))?);
             return Ok(Vec::new());
         };
-        let mut writer = lock(&self.writer);
         if other.is_free {
+            let mut active = lock(&self.active);
+            self.drain_frames()?;
             if lock(&self.queue).is_crowded() {
                 other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(max_file_bytes);
             }
-            let Some(full) = writer.file.take() else { return Ok(Vec::new()) };
-            self.write_to(&mut writer, std::mem::replace(&mut other.file, full));
+            let Some(full) = active.take() else { return Ok(Vec::new()) };
+            self.write_to(&mut active, std::mem::replace(&mut other.file, full));
             other.is_free = false;
         }
         Ok(lock(&self.queue).previous.keys().copied().collect())
     }
 
-    fn write_to(&self, writer: &mut Writer, file: JournalFile) {
+    fn write_to(&self, active: &mut Option<JournalFile>, file: JournalFile) {
+        self.frames.switch_to(&file.path, Arc::clone(&file.file));
         let queue = &mut *lock(&self.queue);
         queue.previous = std::mem::take(&mut queue.current);
         queue.entries.iter().for_each(|entry| note(&mut queue.current, entry));
         queue.position = 0;
         queue.capacity = file.capacity;
         queue.has_rejected = false;
-        writer.position = 0;
-        writer.buffer = AlignedBuffer::default();
-        writer.file = Some(file);
+        *active = Some(file);
     }
 
     fn create(&self, bytes: u64) -> Result<OtherFile, StorageError> {
@@ -265,7 +313,7 @@ impl Journal {
         let second = create(1)?;
         Head::Open(second.generation).replace(fs, directory, &[])?;
         set_journal_mark(fs, directory, true)?;
-        self.write_to(&mut lock(&self.writer), first);
+        self.write_to(&mut lock(&self.active), first);
         self.exists.store(true, Ordering::Relaxed);
         Ok(OtherFile { file: second, is_free: true, wanted_bytes: bytes })
     }
@@ -283,7 +331,7 @@ impl Journal {
     pub fn release(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
-        let Some(active) = lock(&self.writer).file.as_ref().map(|file| file.generation) else { return Ok(()) };
+        let Some(active) = lock(&self.active).as_ref().map(|file| file.generation) else { return Ok(()) };
         other.file.reuse(&*self.fs, &self.directory, active)?;
         lock(&self.queue).previous.clear();
         other.is_free = true;
@@ -300,9 +348,10 @@ impl Journal {
     /// An I/O error.
     pub fn remove(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
-        let mut writer = lock(&self.writer);
+        let mut active = lock(&self.active);
         *other = None;
-        *writer = Writer::default();
+        *active = None;
+        self.frames.close(None);
         *lock(&self.queue) = Queue::default();
         self.exists.store(false, Ordering::Relaxed);
         Ok(self.remove_files()?)
@@ -311,7 +360,9 @@ impl Journal {
     /// Closes the files without changing them. Every later commit fails with `error`.
     pub(crate) fn abandon(&self, error: StorageError) {
         *lock(&self.other) = None;
-        *lock(&self.writer) = Writer { failed: Some(error), ..Writer::default() };
+        let mut active = lock(&self.active);
+        *active = None;
+        self.frames.close(Some(error));
         *lock(&self.queue) = Queue::default();
     }
 

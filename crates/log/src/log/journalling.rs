@@ -9,10 +9,11 @@ use crate::error::{LogError, StorageError};
 use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
-/// The maximum number of bytes that one flush of a log writes to the journal. A larger flush syncs the segment instead.
+/// The maximum number of unflushed bytes with which a log uses the journal. With more, it syncs the segment instead.
 /// Journalled data is written twice, so the limit also helps an overloaded disk: flushes become larger under overload,
-/// and their data is then written only once.
-pub(super) const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
+/// and their data is then written only once. The limit admits the five batches of 16 KiB that the Java producer has in
+/// flight by default.
+pub(super) const MAX_JOURNALLED_BYTES: u64 = 80 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
 #[derive(Debug)]
@@ -24,7 +25,7 @@ pub enum GroupTicket {
 
 /// A pending flush through the journal. Holds the offset up to which the log will be durable after the journal's
 /// commit.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct JournalTicket {
     upto: Offset,
     generation: u64,
@@ -36,6 +37,18 @@ impl Log {
     /// Lets [`Log::begin_group_flush`] use the journal of the log's directory.
     pub fn set_journal(&mut self, journal: Arc<Journal>, at: TopicIdPartition) {
         self.journal = Some((journal, at));
+        self.last_journal_ticket = None;
+    }
+
+    /// Returns whether some records are neither flushed nor queued in the journal.
+    pub fn has_unqueued_records(&self) -> bool {
+        self.pending_journal_ticket().map_or(self.flushed_offset, |ticket| ticket.upto) < self.log_end_offset
+    }
+
+    /// Returns the newest flush through the journal, if its records are not flushed yet. Even if its commit has failed,
+    /// the journal keeps its entries, and makes them durable before any later ones.
+    fn pending_journal_ticket(&self) -> Option<JournalTicket> {
+        self.last_journal_ticket.filter(|last| last.generation == self.generation && last.upto > self.flushed_offset)
     }
 
     /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
@@ -46,6 +59,7 @@ impl Log {
                 return None;
             }
             if let Some(ticket) = self.add_to_journal() {
+                self.last_journal_ticket = Some(ticket);
                 return Some(GroupTicket::Journal(ticket));
             }
         }
@@ -65,17 +79,23 @@ impl Log {
     fn add_to_journal(&self) -> Option<JournalTicket> {
         let (journal, at) = self.journal.as_ref()?;
         let active = self.segments.last()?;
-        let position = active.durable_size();
-        let bytes = active.size - position;
+        let unflushed_bytes = active.size - active.durable_size();
         // A segment file with unsynced writes has to stay open. If there are too many such files, bypass the journal
         // and sync the segment, so that its file can be closed. If the new batches are still only in memory, the file
         // has no unsynced writes, and the journal can be used.
         let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
-        if bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
+        if unflushed_bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
         }
+        let pending = self.pending_journal_ticket();
+        if !self.has_unqueued_records() {
+            return pending;
+        }
+        let (offset, position) =
+            pending.map_or((self.flushed_offset, active.durable_size()), |ticket| (ticket.upto, ticket.size));
+        let bytes = active.size - position;
         // If the batches cannot be read, fall back to flushing the segment file, which reports any I/O error.
-        let read = self.read_without_waiting(self.flushed_offset, bytes as usize, self.log_end_offset, false);
+        let read = self.read_without_waiting(offset, bytes as usize, self.log_end_offset, false);
         let data = read.ok()?.ok()?;
         let is_whole = data.next_offset == self.log_end_offset && data.len() as u64 == bytes;
         if !is_whole || !journal.add(*at, active.base_offset, position, data.chunks) {
@@ -90,7 +110,7 @@ impl Log {
     }
 
     /// Counts a ticket's batches as flushed, unless the log was truncated after the ticket was created. Returns the
-    /// flushed offset. The `JournalCommit` must come from a [`Journal::commit`] that began after the ticket was
+    /// flushed offset. The `JournalCommit` must come from a commit that began after the ticket was
     /// created.
     ///
     /// # Errors
@@ -99,7 +119,8 @@ impl Log {
         self.check_online()?;
         if ticket.generation == self.generation {
             if self.active().base_offset == ticket.base_offset {
-                self.active().journalled_size = ticket.size;
+                let active = self.active();
+                active.journalled_size = active.journalled_size.max(ticket.size);
             }
             self.flushed_offset = self.flushed_offset.max(ticket.upto);
         }

@@ -85,6 +85,8 @@ pub struct Log {
     /// Everything below this offset is durable in the segments.
     synced_offset: Offset,
     journal: Option<(Arc<Journal>, TopicIdPartition)>,
+    /// The newest flush through the journal. While it is pending, the next one adds only the batches after it.
+    last_journal_ticket: Option<JournalTicket>,
     sync_failure: Arc<SyncFailure>,
     last_flush: WallTime,
     /// Incremented by each truncation, reset, repair or move to another log directory, to invalidate the flushes and

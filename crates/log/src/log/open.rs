@@ -322,6 +322,7 @@ impl Log {
             flushed_offset: 0,
             synced_offset: 0,
             journal: None,
+            last_journal_ticket: None,
             sync_failure: Arc::default(),
             last_flush: now,
             generation: 0,

@@ -161,7 +161,7 @@ impl FileSystem for MemoryFs {
                 id
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                if matches!(mode, OpenMode::Read | OpenMode::ReadWrite) {
+                if matches!(mode, OpenMode::Read | OpenMode::ReadWrite | OpenMode::Direct) {
                     return Err(error);
                 }
                 state.change(FaultTarget::Write)?;

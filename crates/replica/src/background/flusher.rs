@@ -1,10 +1,11 @@
-//! Group commit: for each log directory, one thread flushes all logs with unflushed records
-//! together.
+//! Group commit: a thread flushes all logs of a log directory that have unflushed records together. A directory has
+//! one such thread, and gets more if its group commits overlap (`disk::flush_pacing`).
 
 use std::sync::Arc;
+use std::thread::{Builder, Scope};
 use std::time::Instant;
 
-use raftsman_log::{FlushTicket, GroupTicket, JournalTicket};
+use raftsman_log::{FlushTicket, GroupTicket, JournalTicket, PendingCommit};
 use raftsman_types::MonotonicTime;
 
 use crate::disk::log_sync_error;
@@ -18,6 +19,9 @@ pub(crate) struct FlushRound {
     directory: Arc<Directory>,
     journalled: Vec<(Arc<Partition>, JournalTicket)>,
     tickets: Vec<(Arc<Partition>, FlushTicket)>,
+    /// `None` if there is nothing to flush. A round without journal entries has a commit too, which waits for the
+    /// rounds that it overlaps.
+    commit: Option<PendingCommit>,
     /// When the round began, or `None` if no ack waits for the round.
     awaited_since: Option<MonotonicTime>,
 }
@@ -41,23 +45,33 @@ impl FlushRound {
             }
         }
         let now = core.now();
-        directory.disk.on_flush_start(now);
         let awaited_since = is_awaited.then_some(now);
-        FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), journalled, tickets, awaited_since }
+        let any = !journalled.is_empty() || !tickets.is_empty();
+        let commit = any.then(|| {
+            directory.disk.on_flush_start(now);
+            directory.files.journal().begin_commit()
+        });
+        let core = Arc::clone(core);
+        FlushRound { core, directory: Arc::clone(directory), journalled, tickets, commit, awaited_since }
+    }
+
+    /// Whether the next round may begin before this one is complete. Syncs of one segment cannot overlap, so a later
+    /// round would only wait behind this one, and meanwhile miss new records.
+    pub fn allows_overlap(&self) -> bool {
+        self.tickets.is_empty() && !self.journalled.is_empty()
     }
 
     /// Writes the journal, syncs the files, and reports the results to the logs.
     pub fn complete(mut self) {
         let began = Instant::now();
         let uses_journal = !self.journalled.is_empty();
-        let any = uses_journal || !self.tickets.is_empty();
-        if uses_journal {
-            self.commit_journal();
-        }
+        let Some(commit) = self.commit.take() else { return };
+        self.commit_journal(commit);
         let Self { core, directory, tickets, awaited_since, .. } = self;
-        let is_crowded = directory.files.journal().is_crowded();
+        let journal = directory.files.journal();
+        let is_crowded = journal.is_crowded();
         if uses_journal || is_crowded {
-            directory.turns.record_use(core.now(), is_crowded);
+            directory.turns.record_use(core.now(), is_crowded, journal.active_logs());
         }
         let record_progress = || directory.disk.record_progress(core.now());
         let all: Vec<&FlushTicket> = tickets.iter().map(|(_, ticket)| ticket).collect();
@@ -77,15 +91,13 @@ impl FlushRound {
         if let Some(since) = awaited_since {
             directory.disk.record_flush_time(now.since(since));
         }
-        if any {
-            directory.files.metrics().flushes.record(began.elapsed());
-        }
+        directory.files.metrics().flushes.record(began.elapsed());
     }
 
-    fn commit_journal(&mut self) {
+    fn commit_journal(&mut self, commit: PendingCommit) {
         let directory = &self.directory;
         let journalled = self.journalled.drain(..);
-        match directory.files.journal().commit() {
+        match directory.files.journal().finish_commit(commit) {
             Ok(commit) => {
                 let _held = HeldWakes::begin();
                 journalled.for_each(|(partition, ticket)| partition.journalled(ticket, &commit, directory));
@@ -106,10 +118,30 @@ impl FlushRound {
 
 /// Flushes until the queue is stopped.
 pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
+    std::thread::scope(|scope| flush_queued(scope, core, directory));
+}
+
+fn flush_queued<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
     while let Some(dirty) = directory.flushes.next(|| core.now()) {
         let mut dirty = dirty.into_iter();
+        let mut overlaps_since = None;
         while dirty.len() > 0 && !directory.is_offline() {
-            FlushRound::begin(core, directory, dirty.by_ref().take(directory.max_logs_per_flush())).complete();
+            let round = FlushRound::begin(core, directory, dirty.by_ref().take(directory.max_logs_per_flush()));
+            if round.allows_overlap() && dirty.len() == 0 {
+                if directory.flushes.allow_overlap() {
+                    add_thread(scope, core, directory);
+                }
+                overlaps_since = Some(Instant::now());
+            }
+            round.complete();
         }
+        directory.flushes.end(overlaps_since.map(|since| since.elapsed()));
+    }
+}
+
+fn add_thread<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
+    let thread = Builder::new().name("flusher".to_owned());
+    if let Err(error) = thread.spawn_scoped(scope, move || flush_queued(scope, core, directory)) {
+        tracing::warn!("a flush thread cannot be started, so fewer syncs overlap: {error}");
     }
 }

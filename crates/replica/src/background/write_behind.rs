@@ -119,8 +119,9 @@ impl WriteBehind {
     }
 
     fn schedule_rest(&self) {
-        if self.directory.files.journal().has_entries() {
-            self.directory.turns.record_use(self.core.now(), false);
+        let journal = self.directory.files.journal();
+        if journal.has_entries() {
+            self.directory.turns.record_use(self.core.now(), false, journal.active_logs());
         }
     }
 }

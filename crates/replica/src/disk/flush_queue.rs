@@ -1,13 +1,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use raftsman_types::MonotonicTime;
 
-/// The minimum time between two group commits (flushes of all queued partitions) if no ack is waiting for them. Without
-/// this interval, a steady stream of single records would cause a flush every few records. The first record after an
-/// idle period is still flushed immediately, because consumers wait for the high watermark.
-const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
+use super::flush_pacing::{FlushPacing, MAX_RUNNING};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FlushUrgency {
@@ -17,30 +14,48 @@ pub(crate) enum FlushUrgency {
     Delayed,
 }
 
-/// The partitions of a log directory that have something to flush. The directory's flush thread drains the queue.
+/// The partitions of a log directory that have something to flush. The directory's flush threads drain the queue.
+/// One of them at a time waits for the next group commit. The others are flushing, or are spare.
 pub(crate) struct FlushQueue<T> {
     state: Mutex<QueueState<T>>,
     /// Whether anything in the queue is urgent. The flag is changed only while `state` is locked, but is atomic so that
     /// `wake` can read it without the lock.
     urgent: AtomicBool,
     wake: Condvar,
+    wake_spare: Condvar,
 }
 
 struct QueueState<T> {
     dirty: Vec<T>,
-    /// Whether the flush thread waits for something to flush.
+    /// Whether a thread waits for the next group commit.
+    has_waiter: bool,
+    /// Whether that thread waits for something to flush.
     sleeping: bool,
-    /// Whether the flush thread is waiting for a queued, non-urgent flush to become due.
+    /// Whether that thread waits for a queued flush to become due.
     pausing: bool,
+    /// The number of threads besides the first one.
+    additional_threads: usize,
     stop: bool,
-    /// When the last group commit began.
-    last_began: Option<MonotonicTime>,
+    pacing: FlushPacing,
 }
 
 impl<T> Default for FlushQueue<T> {
     fn default() -> FlushQueue<T> {
-        let state = QueueState { dirty: Vec::new(), sleeping: false, pausing: false, stop: false, last_began: None };
-        FlushQueue { state: Mutex::new(state), urgent: AtomicBool::new(false), wake: Condvar::new() }
+        let state = QueueState {
+            dirty: Vec::new(),
+            has_waiter: false,
+            sleeping: false,
+            pausing: false,
+            additional_threads: 0,
+            stop: false,
+            pacing: FlushPacing::default(),
+        };
+        FlushQueue {
+            state: Mutex::new(state),
+            urgent: AtomicBool::new(false),
+            wake: Condvar::new(),
+            wake_spare: Condvar::new(),
+        }
     }
 }
 
@@ -77,10 +92,11 @@ impl<T> FlushQueue<T> {
         }
     }
 
-    /// Makes the flush thread exit once it has flushed the partitions that are already queued.
+    /// Makes the flush threads exit once they have flushed the partitions that are already queued.
     pub fn stop(&self) {
         self.state.lock().stop = true;
         self.wake.notify_one();
+        self.wake_spare.notify_all();
     }
 
     pub fn take(&self) -> Vec<T> {
@@ -93,33 +109,78 @@ impl<T> FlushQueue<T> {
         std::mem::replace(&mut state.dirty, next)
     }
 
-    /// Waits until a flush is due, then removes and returns all queued entries. Returns `None` once the queue is
-    /// stopped and empty.
+    /// Waits until a group commit is due, then removes and returns all queued entries. The caller must report its
+    /// [`end`](FlushQueue::end). Returns `None` once the queue is stopped and the calling thread is not needed.
     pub fn next(&self, now: impl Fn() -> MonotonicTime) -> Option<Vec<T>> {
         let mut state = self.state.lock();
+        while state.has_waiter {
+            if state.stop {
+                return None;
+            }
+            self.wake_spare.wait(&mut state);
+        }
+        state.has_waiter = true;
+        let dirty = self.wait_until_due(&mut state, now);
+        state.has_waiter = false;
+        dirty
+    }
+
+    fn wait_until_due(
+        &self,
+        state: &mut MutexGuard<'_, QueueState<T>>,
+        now: impl Fn() -> MonotonicTime,
+    ) -> Option<Vec<T>> {
         loop {
             if state.dirty.is_empty() {
                 if state.stop {
                     return None;
                 }
                 state.sleeping = true;
-                self.wake.wait(&mut state);
+                self.wake.wait(state);
                 continue;
             }
             let begins = now();
-            let pause = match state.last_began {
-                Some(last) if !state.stop && !self.urgent.load(Ordering::Acquire) => {
-                    DELAYED_FLUSH_INTERVAL.saturating_sub(begins.since(last))
-                }
-                _ => Duration::ZERO,
-            };
-            if pause.is_zero() {
-                state.last_began = Some(begins);
-                return Some(self.take_from(&mut state));
+            let delay = state.pacing.delay(begins, state.stop || self.urgent.load(Ordering::Acquire));
+            if delay == Some(Duration::ZERO) {
+                state.pacing.begin(begins);
+                return Some(self.take_from(state));
             }
             state.pausing = true;
-            self.wake.wait_for(&mut state, pause);
+            match delay {
+                Some(delay) => drop(self.wake.wait_for(state, delay)),
+                None => self.wake.wait(state),
+            }
             state.pausing = false;
+        }
+    }
+
+    /// Lets the next group commit begin before the caller's has ended, if the disk is slow. Call this only if the
+    /// caller's writes nothing but the journal. Returns whether the caller should start another flush thread.
+    #[must_use]
+    pub fn allow_overlap(&self) -> bool {
+        let mut state = self.state.lock();
+        state.pacing.allow_overlap();
+        if state.has_waiter {
+            self.wake_pausing(&state);
+            return false;
+        }
+        let needs_thread = state.pacing.has_overlap_capacity()
+            && !self.wake_spare.notify_one()
+            && state.additional_threads + 1 < MAX_RUNNING;
+        state.additional_threads += usize::from(needs_thread);
+        needs_thread
+    }
+
+    /// Reports the end of a group commit, with its duration if it has [allowed an overlap](FlushQueue::allow_overlap).
+    pub fn end(&self, journal_time: Option<Duration>) {
+        let mut state = self.state.lock();
+        state.pacing.end(journal_time);
+        self.wake_pausing(&state);
+    }
+
+    fn wake_pausing(&self, state: &QueueState<T>) {
+        if state.pausing {
+            self.wake.notify_one();
         }
     }
 }
@@ -129,6 +190,7 @@ mod tests {
     use std::sync::{Arc, mpsc};
 
     use super::*;
+    use crate::disk::flush_pacing::DELAYED_FLUSH_INTERVAL;
 
     fn push(queue: &FlushQueue<u8>, dirty: u8, urgency: FlushUrgency) {
         queue.push(dirty);
@@ -143,6 +205,7 @@ mod tests {
         // This clock stands still, so that delayed flushes never become due.
         std::thread::spawn(move || {
             while let Some(all) = taking.next(|| MonotonicTime::from_millis(1)) {
+                taking.end(None);
                 taken.send(all).unwrap();
             }
         });
@@ -167,10 +230,34 @@ mod tests {
         let began = MonotonicTime::from_millis(10);
         push(&queue, 1, FlushUrgency::Urgent);
         assert_eq!(queue.next(|| began).unwrap(), [1]);
+        queue.end(None);
         push(&queue, 2, FlushUrgency::Delayed);
         let clock = AtomicBool::new(false);
         let later = || if clock.swap(true, Ordering::Relaxed) { began + DELAYED_FLUSH_INTERVAL } else { began };
         assert_eq!(queue.next(later).unwrap(), [2]);
         assert!(clock.load(Ordering::Relaxed), "it was asked again after a pause");
+    }
+
+    #[test]
+    fn a_slow_disk_gets_a_second_thread_which_does_not_wait_for_the_first() {
+        let queue = FlushQueue::default();
+        let clock = Mutex::new(MonotonicTime::default());
+        let begin = |dirty| {
+            let later = *clock.lock() + Duration::from_millis(1);
+            *clock.lock() = later;
+            push(&queue, dirty, FlushUrgency::Urgent);
+            assert_eq!(queue.next(|| *clock.lock()).unwrap(), [dirty]);
+            queue.allow_overlap()
+        };
+        for _ in 0..20 {
+            assert!(!begin(0), "a fast disk needs one thread");
+            queue.end(Some(Duration::from_micros(200)));
+        }
+        for _ in 0..6 {
+            assert!(!begin(0));
+            queue.end(Some(Duration::from_millis(2)));
+        }
+        assert!(begin(1));
+        assert!(begin(2), "it has begun although the first has not ended");
     }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod directories;
 pub(crate) mod directory;
+mod flush_pacing;
 pub(crate) mod flush_queue;
 pub(crate) mod generation;
 pub(crate) mod kept;

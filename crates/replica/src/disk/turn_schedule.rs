@@ -5,9 +5,11 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The longest wait between journal rotations under load. With a long wait, each segment is written less often and in
-/// larger pieces.
-const BUSY_WAIT: Duration = Duration::from_secs(5);
+/// The wait between journal rotations under load, for each log in the journal. A rotation writes at least a page and an
+/// inode for each log, however little it has appended, so many logs are written less often and in larger pieces.
+const BUSY_WAIT_PER_LOG: Duration = Duration::from_millis(50);
+const MIN_BUSY_WAIT: Duration = Duration::from_secs(5);
+const MAX_BUSY_WAIT: Duration = Duration::from_secs(30);
 /// A journal is rotated once it has been idle for this long. The delay is short, so that tools that read segment
 /// files soon see new records.
 const QUIET_WAIT: Duration = Duration::from_millis(200);
@@ -25,6 +27,8 @@ struct ScheduleState {
     /// When the journal was first and last used since its last rotation.
     used: Option<(MonotonicTime, MonotonicTime)>,
     is_crowded: bool,
+    /// The number of logs with entries in the active file.
+    logs: usize,
     not_before: Option<MonotonicTime>,
     stop: bool,
 }
@@ -32,7 +36,8 @@ struct ScheduleState {
 impl ScheduleState {
     fn due_at(&self) -> Option<MonotonicTime> {
         let (first, last) = self.used?;
-        let due = if self.is_crowded { first } else { (first + BUSY_WAIT).min(last + QUIET_WAIT) };
+        let busy_wait = BUSY_WAIT_PER_LOG.saturating_mul(self.logs as u32).clamp(MIN_BUSY_WAIT, MAX_BUSY_WAIT);
+        let due = if self.is_crowded { first } else { (first + busy_wait).min(last + QUIET_WAIT) };
         Some(self.not_before.map_or(due, |earliest| due.max(earliest)))
     }
 
@@ -49,8 +54,9 @@ impl ScheduleState {
 impl TurnSchedule {
     /// Records that the journal has accepted entries, or has rejected some for lack of space, so that a rotation is
     /// scheduled. `is_crowded` means that its active file is full or nearly full, which makes the rotation urgent.
-    pub fn record_use(&self, now: MonotonicTime, is_crowded: bool) {
+    pub fn record_use(&self, now: MonotonicTime, is_crowded: bool, logs: usize) {
         let mut state = self.state.lock();
+        state.logs = logs;
         let is_sooner = state.used.is_none() || (is_crowded && !state.is_crowded);
         state.used = Some((state.used.map_or(now, |(first, _)| first), now));
         state.is_crowded |= is_crowded;
@@ -105,16 +111,29 @@ mod tests {
     fn a_turn_is_due_when_the_journal_is_quiet_old_or_crowded() {
         let (schedule, at) = (TurnSchedule::default(), MonotonicTime::from_millis);
         assert!(!schedule.take_due(at(1_000)), "it was never used");
-        schedule.record_use(at(1_000), false);
+        schedule.record_use(at(1_000), false, 1);
         assert!(!schedule.take_due(at(1_199)) && schedule.take_due(at(1_200)) && !schedule.take_due(at(1_900)));
         for ms in (2_000..7_000).step_by(100) {
-            schedule.record_use(at(ms), false);
+            schedule.record_use(at(ms), false, 1);
             assert_eq!(schedule.take_due(at(ms + 100)), ms == 6_900);
         }
-        schedule.record_use(at(8_000), true);
+        schedule.record_use(at(8_000), true, 1);
         assert!(schedule.take_due(at(8_000)));
         schedule.postpone(at(8_000));
-        schedule.record_use(at(8_001), true);
+        schedule.record_use(at(8_001), true, 1);
         assert!(!schedule.take_due(at(8_999)) && schedule.take_due(at(9_000)));
+    }
+
+    #[test]
+    fn many_logs_are_written_less_often() {
+        for (logs, due_ms) in [(100, 5_000), (500, 25_000), (30_000, 30_000)] {
+            let schedule = TurnSchedule::default();
+            let mut times = (0..60_000).step_by(100);
+            let first_due = times.find(|ms| {
+                schedule.record_use(MonotonicTime::from_millis(*ms), false, logs);
+                schedule.take_due(MonotonicTime::from_millis(*ms))
+            });
+            assert_eq!(first_due, Some(due_ms));
+        }
     }
 }

@@ -31,8 +31,10 @@ pub(crate) struct DiskWatch {
 
 #[derive(Debug, Default)]
 struct WatchState {
-    /// When the current step of a flush began, or `None` if no flush is in progress.
+    /// When the running flushes last made progress, or `None` if there is none. Overlapping flushes first wait for the
+    /// journal writes of the earlier ones, so the progress of a later flush does not hide a blocked write.
     waits_since: Option<MonotonicTime>,
+    running_flushes: usize,
     /// When the oldest blocked write began, while there is one.
     stuck_since: Option<MonotonicTime>,
     checked_at: Option<MonotonicTime>,
@@ -75,7 +77,9 @@ impl DiskWatch {
     }
 
     pub fn on_flush_start(&self, now: MonotonicTime) {
-        self.state.lock().waits_since = Some(now);
+        let mut state = self.state.lock();
+        state.running_flushes += 1;
+        state.waits_since.get_or_insert(now);
     }
 
     /// Records that one step of the flush is done.
@@ -91,7 +95,11 @@ impl DiskWatch {
 
     pub fn on_flush_end(&self, now: MonotonicTime) {
         self.record_progress(now);
-        self.state.lock().waits_since = None;
+        let mut state = self.state.lock();
+        state.running_flushes -= 1;
+        if state.running_flushes == 0 {
+            state.waits_since = None;
+        }
     }
 
     /// Records the duration of a flush that could delay acks.
@@ -205,6 +213,20 @@ mod tests {
         watch.on_flush_start(at(100_000));
         assert!(!is_stalled(&watch, 101_999));
         assert!(is_stalled(&watch, 102_000));
+    }
+
+    #[test]
+    fn the_start_of_an_overlapping_flush_is_no_progress_and_its_end_is_awaited() {
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
+        watch.on_flush_start(at(0));
+        watch.on_flush_start(at(1500));
+        assert!(is_stalled(&watch, 2000));
+
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
+        watch.on_flush_start(at(0));
+        watch.on_flush_start(at(1));
+        watch.on_flush_end(at(2));
+        assert!(is_stalled(&watch, 2002));
     }
 
     #[test]

@@ -175,17 +175,14 @@ impl Partition {
             return self.is_open_in(&state, directory).is_ok();
         }
         let was_empty = state.log.recovery_point() == 0;
-        let flushed_offset = match complete(&mut state.log) {
-            Ok(flushed_offset) => flushed_offset,
-            Err(error) => {
-                self.directory().log_failed(&self.core, &error);
-                if error.is_transient() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-                    // Retry the failed flush at the next housekeeping tick, because an ack may be waiting for it.
-                    self.core.housekeeping.leader(Arc::clone(self));
-                }
-                return false;
+        if let Err(error) = complete(&mut state.log) {
+            self.directory().log_failed(&self.core, &error);
+            if error.is_transient() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
+                // Retry the failed flush at the next housekeeping tick, because an ack may be waiting for it.
+                self.core.housekeeping.leader(Arc::clone(self));
             }
-        };
+            return false;
+        }
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
         if was_empty && state.log.recovery_point() > 0 {
@@ -194,7 +191,7 @@ impl Partition {
             self.queue_checkpoint();
         }
         // A flush that began before a truncation does not advance the flushed offset, so another flush may be needed.
-        let left = flushed_offset < state.log.log_end_offset() && state.wants_flush(self.core.wall_time());
+        let left = state.log.has_unqueued_records() && state.wants_flush(self.core.wall_time());
         let view = state.pending_view.take();
         drop(state);
         if let Some(view) = view {

@@ -22,6 +22,7 @@
 //! - [`poll_repair`](SteppedReplicas::poll_repair) replaces the repair task, and [`scrub`](SteppedReplicas::scrub) the
 //!   scrubber thread.
 
+mod flush;
 mod repair;
 
 use std::sync::Arc;
@@ -36,6 +37,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTim
 use tokio::sync::oneshot;
 use tonic::Status;
 
+pub use self::flush::Flush;
 pub(crate) use self::repair::ManualDrivers;
 pub use self::repair::RepairRequest;
 use self::repair::RepairRequests;
@@ -273,8 +275,8 @@ impl SteppedReplicas {
         self.manager.core().housekeeping.is_urgent()
     }
 
-    /// Starts one group commit for each log directory that has something to flush. Complete a directory's [`Flush`]
-    /// before starting its next one, as the flusher thread does.
+    /// Starts one group commit for each log directory that has something to flush. As the flush threads do, start
+    /// the next ones only when each running [`Flush`] is complete or [allows an overlap](Flush::allows_overlap).
     pub fn begin_flush(&self) -> Vec<Flush> {
         let mut flushes = Vec::new();
         for (index, directory) in self.manager.inner.directories.iter().enumerate() {
@@ -381,19 +383,6 @@ struct Unthrottled;
 impl Throttler for Unthrottled {
     fn maybe_throttle(&self, _bytes: u64) -> Result<(), Stopped> {
         Ok(())
-    }
-}
-
-pub struct Flush {
-    /// The index of the log directory.
-    pub directory: usize,
-    round: FlushRound,
-}
-
-impl Flush {
-    /// Syncs the files and reports the result to the replicas.
-    pub fn complete(self) {
-        self.round.complete();
     }
 }
 

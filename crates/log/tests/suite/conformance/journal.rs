@@ -3,6 +3,7 @@
 
 mod bad_blocks;
 mod defects;
+mod overlap;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
-use raftsman_log::{GroupTicket, Log, LogConfig, LogError};
+use raftsman_log::{GroupTicket, Log, LogConfig, LogError, PendingCommit};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::compaction::{compacted, keyed, limits, pass};
@@ -36,6 +37,9 @@ struct Replica {
     flushed: std::ops::Range<Offset>,
     checkpointed: Offset,
 }
+
+/// A group commit that has begun.
+type Round = (Vec<Option<GroupTicket>>, PendingCommit);
 
 struct World {
     fs: MemoryFs,
@@ -135,7 +139,22 @@ impl World {
     fn flush_around(&mut self, between: Step) -> Outcome {
         let tickets: Vec<_> = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
         between(self)?;
-        let commit = self.files.journal().commit()?;
+        self.finish_round((tickets, self.files.journal().begin_commit()))
+    }
+
+    fn begin_round(&mut self) -> Round {
+        let tickets = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
+        (tickets, self.files.journal().begin_commit())
+    }
+
+    /// Runs three overlapping group commits, and finishes the newest first.
+    fn produce_out_of_order(&mut self) -> Outcome {
+        let rounds: Vec<_> = (0..3).map(|_| self.append().map(|()| self.begin_round())).collect();
+        rounds.into_iter().rev().try_for_each(|round| self.finish_round(round?))
+    }
+
+    fn finish_round(&mut self, (tickets, commit): Round) -> Outcome {
+        let commit = self.files.journal().finish_commit(commit)?;
         for (replica, ticket) in self.replicas.iter_mut().zip(tickets) {
             replica.flushed.end = match ticket {
                 Some(GroupTicket::Journal(ticket)) => {
@@ -193,10 +212,11 @@ impl World {
 
     /// Runs all steps and returns how many failed. Continues after a failure, as a broker does on a full disk.
     fn live(&mut self) -> usize {
-        let steps: [Step; 20] = [
+        let steps: [Step; 22] = [
             |world| world.produce(1),
             World::turn,
             |world| world.produce(5),
+            World::produce_out_of_order,
             |world| world.cut_last(3),
             |world| world.produce(1),
             // Start a new journal file, but keep the older one. The truncation below invalidates entries in the older
@@ -217,6 +237,7 @@ impl World {
             World::turn,
             World::turn,
             |world| world.produce(2),
+            World::produce_out_of_order,
         ];
         steps.into_iter().filter(|step| step(self).is_err()).count()
     }
@@ -319,7 +340,7 @@ fn a_large_append_is_written_only_to_its_segment() {
     let mut world = World::journalled();
     let log = &mut world.replicas[1].log;
     log.set_config(LogConfig::default());
-    log.append_as_leader(keyed(&[("large", Some(&"v".repeat(64 << 10)))]), LeaderEpoch(0), NOW).expect("appended");
+    log.append_as_leader(keyed(&[("large", Some(&"v".repeat(80 << 10)))]), LeaderEpoch(0), NOW).expect("appended");
     assert!(matches!(log.begin_group_flush(), Some(GroupTicket::Files(_))));
 }
 

@@ -55,6 +55,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
+const MAX_OVERLAPPING_FLUSHES: usize = 3;
 const ADMIN_TIMEOUT: Duration = Duration::from_millis(2000);
 
 #[derive(Debug, Clone)]
@@ -122,7 +123,7 @@ pub(crate) struct BrokerProcess {
     isr: Option<IsrRequest>,
     /// The log directories of replicas that are being reported to the controller.
     places: Option<BTreeMap<TopicIdPartition, DirectoryId>>,
-    /// A group commit in each log directory.
+    /// The running group commits of all log directories. Each has its own timer, and they complete in any order.
     flushes: Vec<Flush>,
     cleaning: Option<Cleaning>,
     stalled: bool,
@@ -220,8 +221,10 @@ impl BrokerProcess {
 
     /// A stalled disk completes no sync.
     pub fn stall(&mut self, stalled: bool, env: &mut Environment) {
-        if std::mem::replace(&mut self.stalled, stalled) && !stalled && !self.flushes.is_empty() {
-            self.set_timer(env, Duration::from_micros(100), NodeTimer::Flushed);
+        if std::mem::replace(&mut self.stalled, stalled) && !stalled {
+            for _ in 0..self.flushes.len() {
+                self.set_timer(env, Duration::from_micros(100), NodeTimer::Flushed);
+            }
         }
     }
 
@@ -261,8 +264,11 @@ impl BrokerProcess {
                 self.report_directories(env);
                 self.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
             }
-            NodeTimer::Flushed if self.stalled => {}
-            NodeTimer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
+            NodeTimer::Flushed if self.stalled || self.flushes.is_empty() => {}
+            NodeTimer::Flushed => {
+                let index = env.between(0, self.flushes.len() as u64);
+                self.flushes.remove(index as usize).complete();
+            }
             NodeTimer::WriteBehind => self.write_behind(env),
             NodeTimer::Repair => self.run_repair_work(env),
             NodeTimer::Clean => self.clean(env),
@@ -366,9 +372,9 @@ impl BrokerProcess {
             self.replicas.run_housekeeping();
         }
         self.tend_repair(env);
-        if self.flushes.is_empty() {
-            self.flushes = self.replicas.begin_flush();
-            if !self.flushes.is_empty() && !self.stalled {
+        if self.flushes.len() < MAX_OVERLAPPING_FLUSHES && self.flushes.iter().all(Flush::allows_overlap) {
+            for flush in self.replicas.begin_flush() {
+                self.flushes.push(flush);
                 let us = env.between(40, self.setup.max_sync_us.max(41));
                 self.set_timer(env, Duration::from_micros(us) + self.sync_delay, NodeTimer::Flushed);
             }
