@@ -11,6 +11,9 @@ use crate::stream::TLS_HANDSHAKE;
 const MIN_READ_BYTES: usize = 1 << 10;
 /// The maximum size of a read while the next frame's length is still unknown.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
+/// What a first read allows beyond the length of recent frames. It covers the length prefix, and a read that does not
+/// fill the buffer shows that the socket is empty without another system call.
+const READ_MARGIN_BYTES: usize = 16;
 /// The maximum buffer size that is allocated before a frame's bytes arrive. Below this cap, a connection may
 /// preallocate twice the size of its largest recent frame.
 const MAX_TRUSTED_BYTES: usize = 1 << 20;
@@ -154,7 +157,7 @@ impl FrameReader {
             Some(whole) if received < whole => {
                 whole.min((received * 2).max((2 * self.proven).min(MAX_TRUSTED_BYTES)).max(MIN_READ_BYTES))
             }
-            _ => received + self.proven.clamp(MIN_READ_BYTES, MAX_FIRST_READ_BYTES),
+            _ => received + (self.proven + READ_MARGIN_BYTES).clamp(MIN_READ_BYTES, MAX_FIRST_READ_BYTES),
         };
         if target > self.buffer.capacity() {
             if target > FREE_BYTES && !self.charge.try_resize(target) {

@@ -1,11 +1,11 @@
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
 use crate::partition::Partition;
-use crate::requests::waiters::ChangedPartitions;
+use crate::requests::waiters::{ChangedPartitions, PartitionNumbers};
 
 /// Waits for new records in several partitions, for one long-polling Fetch or a whole fetch session. The caller gives
 /// each watched partition a number, by which [`take_changed`](Self::take_changed) reports it.
@@ -68,7 +68,7 @@ impl DataWaiter {
 
     /// Returns the numbers, as passed to [`watch`](Self::watch), of the partitions that have changed since the last
     /// call. The result may include a partition that is no longer watched.
-    pub fn take_changed(&self) -> HashSet<u32> {
+    pub fn take_changed(&self) -> PartitionNumbers {
         self.changed.take()
     }
 }

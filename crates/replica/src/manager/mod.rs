@@ -6,6 +6,7 @@ mod mirrors;
 pub(crate) mod moving;
 mod offsets;
 mod peers;
+mod reading;
 mod reports;
 mod transactions;
 pub(crate) mod verifying;
@@ -19,7 +20,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
-use raftsman_log::Transfer;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, WallTime};
 use tokio::sync::watch;
@@ -39,8 +39,8 @@ use crate::requests::unavailable::ReplicaUnavailable;
 use crate::startup::replicas::FoundReplicas;
 use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::{
-    Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
-    FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
+    Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, PartitionState,
+    RecordsDeleted, ReplicaRole,
 };
 
 /// The minimum time that DeleteRecords gets to make the new log start offset durable, in the local checkpoint or, for a
@@ -316,59 +316,6 @@ impl ReplicaManager {
                 Err(_) => Err(DeleteRecordsError::TimedOut),
             }
         }
-    }
-
-    /// Reads committed records for a consumer. May block on the disk; async code uses
-    /// [`await_fetch`](ReplicaManager::await_fetch).
-    ///
-    /// # Errors
-    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
-    pub fn fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
-        self.replica(at)?.fetch(read)
-    }
-
-    /// Like [`fetch`](ReplicaManager::fetch), but does not block the calling thread: records in memory are read
-    /// immediately, others on a blocking thread of the runtime.
-    ///
-    /// # Errors
-    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
-    pub async fn await_fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
-        self.await_transfer(at, read, Transfer::Copy).await
-    }
-
-    /// Like [`await_fetch`](ReplicaManager::await_fetch), with a choice of how the batches are returned.
-    ///
-    /// # Errors
-    /// As for `await_fetch`.
-    pub async fn await_transfer(
-        &self,
-        at: TopicIdPartition,
-        read: FetchRead,
-        transfer: Transfer,
-    ) -> Result<Fetched, FetchError> {
-        let partition = self.replica(at)?;
-        let fetched = match partition.fetch_without_waiting(read, transfer) {
-            Ok(Ok(fetched)) => return Ok(fetched),
-            Ok(Err(cold)) => {
-                let partition = partition.clone();
-                let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, cold));
-                // Awaiting the task fails if the runtime cancels it because the broker is stopping.
-                reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
-            }
-            Err(error) => Err(error),
-        };
-        fetched.inspect_err(|error| partition.traffic.read_failed(*error))
-    }
-
-    /// Returns the in-sync followers that have the records from `offset` on, if this broker leads the partition.
-    pub fn followers_with(&self, at: TopicIdPartition, offset: Offset) -> Vec<BrokerId> {
-        self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
-    }
-
-    /// Returns the topic settings that decide how requests with old Fetch versions are served. Returns `None` if this
-    /// broker has no replica of the partition.
-    pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
-        self.partition(at).map(|partition| partition.fetch_settings())
     }
 
     /// The current state of a replica; `None` if there is none here.

@@ -57,11 +57,13 @@ impl CommitWaiters {
     }
 }
 
+pub(crate) type PartitionNumbers = HashSet<u32, foldhash::fast::FixedState>;
+
 /// Wakes a waiting fetch request or fetch session, and tells it which of its partitions have changed.
 #[derive(Default)]
 pub(crate) struct ChangedPartitions {
     /// The changed partitions, identified by numbers that the reader has assigned.
-    partitions: Mutex<HashSet<u32>>,
+    partitions: Mutex<PartitionNumbers>,
     signal: Notify,
 }
 
@@ -78,7 +80,7 @@ impl ChangedPartitions {
         self.signal.notified().await;
     }
 
-    pub fn take(&self) -> HashSet<u32> {
+    pub fn take(&self) -> PartitionNumbers {
         std::mem::take(&mut *self.partitions.lock())
     }
 }

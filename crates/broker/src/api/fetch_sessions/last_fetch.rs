@@ -13,9 +13,9 @@ use raftsman_types::{BudgetCharge, Principal, StateBudget};
 use super::{Partitions, Session};
 use crate::api::Context;
 
-/// All partitions are read again after this time. No watch reports that a disk has stalled, for example, or that a
-/// follower has lost contact with the controller. In unit tests, it must not hide a missing wakeup.
-const MAX_AGE: Duration = if cfg!(test) { Duration::from_hours(1) } else { Duration::from_millis(250) };
+/// All partitions are read again after this time, which limits the effect of a missing wakeup. In unit tests, it must
+/// not hide one.
+const MAX_AGE: Duration = if cfg!(test) { Duration::from_hours(1) } else { Duration::from_secs(5) };
 
 /// The memory for one kept partition, including its watch.
 const PARTITION_BYTES: usize = 384;
@@ -72,7 +72,7 @@ impl LastFetch {
         let kept = ctx.last_fetch.0.lock().take();
         if let Some(KeptFetch { mut session, validity: before, .. }) = kept {
             session.make_changed_due();
-            if before.covers(&validity.scope, now) {
+            if before.covers(&validity.scope, now) && ctx.state.replicas.wakes_readers_of_all_changes() {
                 validity.until = before.until;
             } else {
                 session.partitions.make_all_due();

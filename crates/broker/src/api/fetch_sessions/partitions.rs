@@ -84,11 +84,13 @@ impl Partitions {
         self.repetitions += 1;
         self.listed.clear();
         self.due.clear();
+        let mut number = 0;
         for topic in topics {
             let mut lookup = (key(topic.topic.clone(), TopicId(topic.topic_id), version), 0);
             for partition in &topic.partitions {
                 lookup.1 = partition.partition;
-                let Some(&number) = self.numbers.get(&lookup) else { return false };
+                let Some(found) = self.find(&lookup, number + 1) else { return false };
+                number = found;
                 let Some(wanted) = &mut self.wanted[number as usize] else { return false };
                 if std::mem::replace(&mut wanted.repetition, self.repetitions) == self.repetitions {
                     return false;
@@ -102,6 +104,15 @@ impl Partitions {
             }
         }
         true
+    }
+
+    /// Returns a partition's slot. Clients rotate their list rather than shuffle it, so `expected` is usually right.
+    #[inline]
+    fn find(&self, key: &(TopicKey, i32), expected: PartitionNumber) -> Option<PartitionNumber> {
+        match self.get(expected) {
+            Some(wanted) if wanted.partition.partition == key.1 && wanted.topic == key.0 => Some(expected),
+            _ => self.numbers.get(key).copied(),
+        }
     }
 
     /// Returns the partitions of a full fetch, in the order of its request.

@@ -52,7 +52,7 @@ pub(super) fn append_records(earlier: &mut Fetched, more: Chunks) {
 
 /// Removes the empty batches without copying any data, and returns the last empty batch.
 #[inline]
-fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
+pub(super) fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
     chunks.iter().find_map(|chunk| first_empty(chunk))?;
     let mut last_empty = None;
     for mut chunk in std::mem::take(chunks) {

@@ -5,11 +5,11 @@ use std::time::Duration;
 use raftsman_log::Transfer;
 use raftsman_net::Reservation;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest};
-use raftsman_replica::{FetchRead, Fetched, Isolation};
+use raftsman_replica::{FetchError, FetchRead, Fetched, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::empty_batches::{append_records, fetch_records};
+use super::empty_batches::{append_records, fetch_records, remove_empty};
 use super::nearest::nearest;
 use super::resolver::{ResolvedPartition, Resolver};
 use crate::api::Context;
@@ -17,7 +17,7 @@ use crate::api::data::delays::DueReader;
 use crate::api::data::down_conversion;
 use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session};
-use crate::reserved_read::read_reserved;
+use crate::reserved_read::{lacks_first_batch, read_reserved, within_reservation};
 
 /// The first Fetch version with a size limit for the whole response. The first batch may exceed the limit (KIP-74).
 const RESPONSE_LIMIT_FROM: i16 = 3;
@@ -104,6 +104,20 @@ struct Pass {
     /// Whether records were left out because the broker's memory budget for responses (`ResponseBudget`) was exhausted.
     lacks_memory: bool,
 }
+
+/// The limits of one read of a partition, for which memory is reserved.
+struct ReadPlan {
+    resolved: ResolvedPartition,
+    read: FetchRead,
+    transfer: Transfer,
+    /// False if the read only checks the partition's state and offsets.
+    wants_records: bool,
+    /// Whether the memory budget, rather than the client, has limited the read.
+    lacks_memory: bool,
+}
+
+/// The result of a read, and whether its records fit into the memory budget.
+type ReadOutcome = Result<(Fetched, bool), FetchError>;
 
 /// Reads the partitions that may have new data, until there is enough for a response or the deadline passes.
 pub(super) async fn read(
@@ -236,11 +250,19 @@ impl Reader<'_> {
         self.pass.bytes -= earlier.as_ref().map_or(0, Fetched::bytes);
         let mut earlier = earlier.filter(|_| is_continued);
         let mut response = PartitionRead { at, result: Ok(Fetched::default()), nearest, is_full: was_full };
-        let resolved = match resolved {
-            Ok(resolved) => resolved,
+        let wants_records = nearest.is_none() && !was_full;
+        let plan = match resolved.and_then(|resolved| self.plan(resolved, partition, earlier.as_ref(), wants_records)) {
+            Ok(plan) => plan,
             Err(error) => return PartitionRead { result: Err(error), ..response },
         };
-        response.result = self.read_more(resolved, partition, earlier.as_ref(), &mut response).await;
+        let outcome = match self.read_cached(&plan) {
+            Some(outcome) => outcome,
+            None => {
+                let fetch = |read| fetch_records(ctx, &self.delays, plan.resolved, read, plan.transfer);
+                Box::pin(read_reserved(self.memory, plan.read, fetch)).await
+            }
+        };
+        response.result = self.record_outcome(&plan, outcome, &mut response.is_full);
         if response.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
             && earlier.take().is_some()
         {
@@ -254,25 +276,26 @@ impl Reader<'_> {
         response
     }
 
-    /// Reads the records that follow `earlier`, within the client's size limits and the memory budget for responses.
-    async fn read_more(
+    /// Plans the read of the records that follow `earlier`, within the client's size limits and the memory budget for
+    /// responses.
+    #[inline]
+    fn plan(
         &mut self,
         resolved: ResolvedPartition,
         partition: &FetchPartition,
         earlier: Option<&Fetched>,
-        response: &mut PartitionRead,
-    ) -> Result<Fetched, ErrorCode> {
+        wants_records: bool,
+    ) -> Result<ReadPlan, ErrorCode> {
         let Reader { ctx, params, .. } = *self;
         down_conversion::check(ctx, resolved.at, params.version)?;
         let kept = earlier.map_or(0, Fetched::bytes);
-        let may_read = response.nearest.is_none() && !response.is_full;
         let space = params.max_bytes.saturating_sub(self.pass.bytes + kept);
-        let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
+        let wanted = if wants_records { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // The response's first batch is sent even if it exceeds the size limits, or the consumer would be stuck
         // (KIP-74). Before version 3, this applies to the first batch of each partition, because those consumers do not
         // rotate the order of their partitions.
         let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
-        let needs_one = may_read && kept == 0 && is_first;
+        let needs_one = wants_records && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
         // Only the first read of a partition may use zero-copy. The response sends zero-copy (`pinned`) batches before
         // all copied batches, so zero-copy batches from a later read would be sent out of order.
@@ -286,9 +309,40 @@ impl Reader<'_> {
             isolation: params.isolation,
             allows_follower: params.version >= FOLLOWERS_FROM && resolved.is_in_sync,
         };
-        let fetched =
-            read_reserved(self.memory, read, |read| fetch_records(ctx, &self.delays, resolved, read, transfer)).await;
-        let (mut fetched, fits) = fetched.map_err(|error| error_for_version(params.version, error.error_code()))?;
+        let lacks_memory = allowed < wanted || (needs_one && allowed == 0);
+        Ok(ReadPlan { resolved, read, transfer, wants_records, lacks_memory })
+    }
+
+    /// Performs a read that needs only one access to memory, as almost all do. Returns `None` if the read needs the
+    /// disk or a larger reservation, or has to skip delayed or empty batches.
+    #[inline]
+    fn read_cached(&mut self, plan: &ReadPlan) -> Option<ReadOutcome> {
+        if plan.resolved.delay_ms.is_some() {
+            return None;
+        }
+        let replicas = &self.ctx.state.replicas;
+        let mut fetched = match replicas.fetch_cached(plan.resolved.at, within_reservation(plan.read), plan.transfer)? {
+            Ok(fetched) => fetched,
+            Err(error) => return Some(Err(error)),
+        };
+        let has_only_empty_batches = remove_empty(&mut fetched.chunks).is_some() && fetched.is_empty();
+        if has_only_empty_batches || lacks_first_batch(&plan.read, &fetched) {
+            return None;
+        }
+        let fits = self.memory.fill(fetched.bytes());
+        Some(Ok((fetched, fits)))
+    }
+
+    /// Drops the records that do not fit into the memory budget, and notes which limit has ended the read.
+    #[inline]
+    fn record_outcome(
+        &mut self,
+        plan: &ReadPlan,
+        outcome: ReadOutcome,
+        is_full: &mut bool,
+    ) -> Result<Fetched, ErrorCode> {
+        let (params, read) = (self.params, &plan.read);
+        let (mut fetched, fits) = outcome.map_err(|error| error_for_version(params.version, error.error_code()))?;
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
         if !fits {
@@ -303,15 +357,16 @@ impl Reader<'_> {
         // An `at_least_one` read ignores the size limit for its first batch. If it still returns nothing, the cause is
         // a gap in the log, not a limit.
         let is_limited = has_more && !(fits && read.at_least_one && fetched.is_empty());
-        let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
+        let lacks_memory = !fits || plan.lacks_memory;
         self.pass.lacks_memory |= is_limited && lacks_memory;
-        response.is_full |= is_limited && may_read && !lacks_memory;
+        *is_full |= is_limited && plan.wants_records && !lacks_memory;
         self.pinned_parts += fetched.pinned.len();
         Ok(fetched)
     }
 
     /// Scarce response memory rules out zero-copy, because disconnecting a client on the same machine would not unpin
     /// its pages.
+    #[inline]
     fn may_pin(&self) -> bool {
         let state = &self.ctx.state;
         let headroom = self.pinned_parts * HEADROOM_PER_PINNED_PART;

@@ -1,3 +1,5 @@
+use std::iter::once_with;
+
 use raftsman_protocol::Records;
 use raftsman_protocol::messages::fetch::{
     AbortedTransaction, EpochEndOffset, FetchResponse, FetchTopic, FetchableTopicResponse, LeaderIdAndEpoch,
@@ -45,18 +47,19 @@ pub(super) fn build_response(
     // Most fetches have only one topic, so preallocate the first topic's list for all partitions of the response.
     let mut capacity = numbers.len();
     for number in numbers {
-        let reply = replies.remove(&number);
-        let is_new =
-            reply.as_ref().is_some_and(|it| partitions.record_sent(number, &it.result) || it.nearest.is_some());
-        let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
-        let data = match (reply, wanted.sent_offsets) {
-            (Some(reply), _) => partition_data(wanted.partition.partition, reply, &mut hints),
-            (None, Some(offsets)) => unchanged(wanted.partition.partition, offsets, isolation),
-            (None, None) => continue,
-        };
-        match responses.last_mut() {
-            Some(last) if is_of(last, &wanted.topic) => last.partitions.push(data),
-            _ => responses.push(of(&wanted.topic, data, std::mem::replace(&mut capacity, 1))),
+        // Most partitions of a consumer at the tail have no reply. Their entry is built in place, because it is large.
+        if replies.is_empty() || !replies.contains_key(&number) {
+            if let Some(wanted) = partitions.get(number)
+                && let Some(offsets) = wanted.sent_offsets
+            {
+                let entries = entries_of(&mut responses, &wanted.topic, &mut capacity);
+                entries.extend(once_with(|| unchanged(wanted.partition.partition, offsets, isolation)));
+            }
+        } else if let Some(reply) = replies.remove(&number) {
+            let is_new = partitions.record_sent(number, &reply.result) || reply.nearest.is_some();
+            let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
+            let data = partition_data(wanted.partition.partition, reply, &mut hints);
+            entries_of(&mut responses, &wanted.topic, &mut capacity).push(data);
         }
     }
     let node_endpoints = hints
@@ -113,9 +116,22 @@ fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
     }
 }
 
-fn of(topic: &TopicKey, data: PartitionData, capacity: usize) -> FetchableTopicResponse {
+/// Returns the list for a topic's next partition. A new list takes `capacity`, and leaves 1 for later ones.
+#[inline]
+fn entries_of<'a>(
+    responses: &'a mut Vec<FetchableTopicResponse>,
+    topic: &TopicKey,
+    capacity: &mut usize,
+) -> &'a mut Vec<PartitionData> {
+    if !responses.last().is_some_and(|last| is_of(last, topic)) {
+        responses.push(of(topic, std::mem::replace(capacity, 1)));
+    }
+    let last = responses.len() - 1;
+    &mut responses[last].partitions
+}
+
+fn of(topic: &TopicKey, capacity: usize) -> FetchableTopicResponse {
     let mut response = FetchableTopicResponse { partitions: Vec::with_capacity(capacity), ..Default::default() };
-    response.partitions.push(data);
     match topic {
         TopicKey::Id(id) => response.topic_id = id.0,
         TopicKey::Name(name) => response.topic = name.clone(),

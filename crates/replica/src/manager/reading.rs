@@ -1,0 +1,87 @@
+//! Reads for consumers.
+
+use raftsman_log::Transfer;
+use raftsman_types::{BrokerId, Offset, TopicIdPartition};
+
+use crate::{FetchError, FetchRead, FetchSettings, Fetched, ReplicaManager};
+
+impl ReplicaManager {
+    /// Reads committed records for a consumer. May block on the disk; async code uses
+    /// [`await_fetch`](ReplicaManager::await_fetch).
+    ///
+    /// # Errors
+    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
+    pub fn fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
+        self.replica(at)?.fetch(read)
+    }
+
+    /// Like [`fetch`](ReplicaManager::fetch), but does not block the calling thread: records in memory are read
+    /// immediately, others on a blocking thread of the runtime.
+    ///
+    /// # Errors
+    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
+    pub async fn await_fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
+        self.await_transfer(at, read, Transfer::Copy).await
+    }
+
+    /// Like [`await_fetch`](ReplicaManager::await_fetch), with a choice of how the batches are returned.
+    ///
+    /// # Errors
+    /// As for `await_fetch`.
+    pub async fn await_transfer(
+        &self,
+        at: TopicIdPartition,
+        read: FetchRead,
+        transfer: Transfer,
+    ) -> Result<Fetched, FetchError> {
+        let partition = self.replica(at)?;
+        let fetched = match partition.fetch_without_waiting(read, transfer) {
+            Ok(Ok(fetched)) => return Ok(fetched),
+            Ok(Err(cold)) => {
+                let partition = partition.clone();
+                let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, cold));
+                // Awaiting the task fails if the runtime cancels it because the broker is stopping.
+                reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
+            }
+            Err(error) => Err(error),
+        };
+        fetched.inspect_err(|error| partition.traffic.read_failed(*error))
+    }
+
+    /// Like [`await_transfer`](ReplicaManager::await_transfer), but returns `None` if the records are not in memory.
+    pub fn fetch_cached(
+        &self,
+        at: TopicIdPartition,
+        read: FetchRead,
+        transfer: Transfer,
+    ) -> Option<Result<Fetched, FetchError>> {
+        let partition = match self.replica(at) {
+            Ok(partition) => partition,
+            Err(unavailable) => return Some(Err(unavailable.into())),
+        };
+        match partition.fetch_without_waiting(read, transfer) {
+            Ok(cached) => cached.ok().map(Ok),
+            Err(error) => {
+                partition.traffic.read_failed(error);
+                Some(Err(error))
+            }
+        }
+    }
+
+    /// Returns the in-sync followers that have the records from `offset` on, if this broker leads the partition.
+    pub fn followers_with(&self, at: TopicIdPartition, offset: Offset) -> Vec<BrokerId> {
+        self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
+    }
+
+    /// Returns the topic settings that decide how requests with old Fetch versions are served. Returns `None` if this
+    /// broker has no replica of the partition.
+    pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
+        self.partition(at).map(|partition| partition.fetch_settings())
+    }
+
+    /// Whether every replica that has served a read would still do so, unless it has woken its readers since. That is
+    /// not so after a loss of contact with the controller, or while a write is stuck.
+    pub fn wakes_readers_of_all_changes(&self) -> bool {
+        self.is_in_contact() && !self.inner.directories.iter().any(|directory| directory.is_write_stuck())
+    }
+}
