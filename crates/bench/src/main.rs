@@ -37,6 +37,7 @@ mod scratch;
 mod security;
 mod setup;
 mod slow_node;
+mod slow_sync;
 mod stalls;
 mod startup;
 mod steady;
@@ -47,6 +48,7 @@ mod temporary;
 mod threads;
 mod tiering;
 mod transactions;
+mod trickle;
 mod validation;
 mod versus;
 
@@ -102,10 +104,14 @@ enum Alone {
         #[arg(long, default_value_t = 3, value_parser = count().range(1..))]
         rounds: usize,
     },
-    /// CPU of Produce, Fetch and a share group, relative to another Raftsman binary
+    /// CPU of Produce, Fetch, a share group and an idle cluster, relative to another Raftsman binary
     Requests { other: PathBuf },
     /// CPU of librdkafka consumers at the end of many partitions, relative to another Raftsman binary
     Tail { other: PathBuf },
+    /// Rates of Java producers, transactions and offset commits with slow syncs, next to another Raftsman binary
+    SlowSync(slow_sync::Options),
+    /// Disk writes and latency of a few records over many partitions, next to another Raftsman binary
+    Trickle { other: PathBuf },
     /// CPU that the kernel alone needs to store and to serve a gigabyte
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
@@ -232,6 +238,8 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Compare { other, rounds } => suites::run_comparison(&other, rounds),
         Alone::Requests { other } => requests::run(&other),
         Alone::Tail { other } => tail::run(&other),
+        Alone::SlowSync(options) => slow_sync::run(&options),
+        Alone::Trickle { other } => trickle::run(&other),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::NetworkFaults { faults } => network_faults::run(&faults),

@@ -22,3 +22,10 @@ pub fn spread(mut values: Vec<f64>, unit: &str) -> String {
         count => format!("{:.1} {unit} ({:.1}–{:.1})", values[count / 2], values[0], values[count - 1]),
     }
 }
+
+/// Formats the median of some ratios, with their quartiles. There must be at least one.
+pub fn quartiles(mut ratios: Vec<f64>) -> String {
+    ratios.sort_unstable_by(f64::total_cmp);
+    let [low, median, high] = [1, 2, 3].map(|quarter| ratios[ratios.len() * quarter / 4]);
+    format!("{median:.2} ({low:.2}–{high:.2})")
+}

@@ -1,0 +1,132 @@
+//! The rates of clients with default settings on a disk with slow syncs, next to another binary and Apache Kafka.
+//! All clusters of a workload run at the same time, and get short blocks of load in turns.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use clap::{Args, ValueEnum};
+use raftsman_testkit::{
+    ClusterOptions, Need, ProcessCluster, apache_kafka, execute, java, python, raftsman_binary, repository, target,
+};
+
+use crate::processes::Dialogue;
+use crate::report::{Result, figure, median, quartiles};
+use crate::setup::create_topic;
+
+const TOPIC: &str = "slow-sync";
+const BLOCKS: usize = 20;
+const WARM_UP_BLOCKS: usize = 8;
+const KAFKA_WARM_UP_BLOCKS: usize = 40;
+
+#[derive(Args)]
+pub struct Options {
+    other: PathBuf,
+    /// By default all of them
+    workloads: Vec<Workload>,
+    /// The time that is added to each sync
+    #[arg(long, default_value_t = 2000)]
+    sync_delay_us: u32,
+    /// Also measure Apache Kafka, in the workloads with one node
+    #[arg(long)]
+    kafka: bool,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Workload {
+    /// Records of 1,000 bytes to one partition with one replica
+    Records,
+    /// The same with three replicas
+    Replicated,
+    /// Transactions with one record in each of three partitions
+    Transactions,
+    /// The same with librdkafka instead of the Java client
+    LibrdkafkaTransactions,
+    /// Synchronous offset commits of one consumer
+    Commits,
+}
+
+impl Workload {
+    /// The name, which is also the mode of `Blocks.java`, the number of nodes and the number of partitions.
+    fn parameters(self) -> (&'static str, usize, usize) {
+        match self {
+            Workload::Records => ("records", 1, 1),
+            Workload::Replicated => ("records", 3, 1),
+            Workload::Transactions => ("transactions", 1, 3),
+            Workload::LibrdkafkaTransactions => ("librdkafka's transactions", 1, 3),
+            Workload::Commits => ("commits", 1, 1),
+        }
+    }
+
+    fn client(self, bootstrap: &str) -> Result<Command> {
+        let (name, _, partitions) = self.parameters();
+        let mut command;
+        if let Workload::LibrdkafkaTransactions = self {
+            Need::Python.provide()?;
+            command = python("bench/transactions.py");
+            command.args([bootstrap, TOPIC, &partitions.to_string()]);
+        } else {
+            command = java("bench", "Blocks", "-Xmx256m")?;
+            command.args([name, bootstrap, TOPIC]);
+        }
+        Ok(command)
+    }
+}
+
+/// One cluster and its client.
+struct Side {
+    name: &'static str,
+    client: Dialogue,
+    rates: Vec<f64>,
+    _cluster: ProcessCluster,
+}
+
+impl Side {
+    fn start(name: &'static str, program: &Path, library: &Path, workload: Workload, warm_up: usize) -> Result<Side> {
+        let (_, nodes, partitions) = workload.parameters();
+        let mut cluster = ProcessCluster::prepare(&ClusterOptions::for_java_clients(nodes, Some(program)));
+        let library = library.display().to_string();
+        cluster.nodes.iter_mut().for_each(|node| node.set_environment("LD_PRELOAD", &library));
+        cluster.start_nodes();
+        let process_id = cluster.nodes[0].process_id().ok_or("the node has ended")?;
+        if !std::fs::read_to_string(format!("/proc/{process_id}/maps"))?.contains(&library) {
+            return Err(format!("the syncs of {} cannot be delayed: use a dynamic build", program.display()).into());
+        }
+        create_topic(&cluster, TOPIC, partitions, nodes)?;
+        let mut client = Dialogue::start(workload.client(&cluster.bootstrap_servers())?)?;
+        for _ in 0..warm_up {
+            client.ask::<1>()?;
+        }
+        Ok(Side { name, client, rates: Vec::new(), _cluster: cluster })
+    }
+}
+
+pub fn run(options: &Options) -> Result {
+    let other = options.other.canonicalize().map_err(|error| format!("{}: {error}", options.other.display()))?;
+    let library = target().join(format!("slow_sync_{}.so", options.sync_delay_us));
+    let mut compile = Command::new("cc");
+    compile.args(["-O2", "-Wall", "-shared", "-fPIC", &format!("-DSYNC_DELAY_US={}", options.sync_delay_us), "-o"]);
+    execute(compile.arg(&library).arg(repository().join("tests/bench/slow_sync.c")))?;
+    println!("  operations per second; this build's rate relative to that: median (quartiles) of {BLOCKS} blocks");
+    let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
+    for &workload in workloads {
+        let (mode, nodes, _) = workload.parameters();
+        let start = |name, program: &Path, warm_up| Side::start(name, program, &library, workload, warm_up);
+        let mut sides =
+            vec![start("this build", &raftsman_binary(), WARM_UP_BLOCKS)?, start("other", &other, WARM_UP_BLOCKS)?];
+        if options.kafka && nodes == 1 {
+            sides.push(start("Apache Kafka", &apache_kafka()?, KAFKA_WARM_UP_BLOCKS)?);
+        }
+        for _ in 0..BLOCKS {
+            for side in &mut sides {
+                side.rates.extend(side.client.ask::<1>()?);
+            }
+        }
+        for (index, Side { name, rates, .. }) in sides.iter().enumerate() {
+            let ratios = sides[0].rates.iter().zip(rates).map(|(own, rate)| own / rate).collect();
+            let ratio = if index == 0 { String::new() } else { format!("; {}", quartiles(ratios)) };
+            let rate = median(rates.iter().copied());
+            figure(&format!("{mode}, replication factor {nodes}: {name}"), format!("{rate:.0}{ratio}"), "");
+        }
+    }
+    Ok(())
+}

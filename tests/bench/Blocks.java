@@ -1,0 +1,99 @@
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.IntSupplier;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/**
+ * Runs a workload with the default settings of Kafka's own clients. For each line of its input, it works for half a second, and prints
+ * the operations per second. An operation that fails ends the program.
+ */
+public final class Blocks {
+    private static final long BLOCK_NS = 500_000_000L;
+    private static final int RECORDS_PER_FLUSH = 4_000;
+    private static final byte[] VALUE = new byte[1000];
+
+    private Blocks() {}
+
+    public static void main(String[] arguments) throws IOException {
+        if (arguments.length != 3) {
+            throw new IllegalArgumentException("Blocks records|transactions|commits BOOTSTRAP TOPIC");
+        }
+        System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "error");
+        new Random(1).nextBytes(VALUE);
+        IntSupplier step = switch (arguments[0]) {
+            case "records" -> records(arguments[1], arguments[2]);
+            case "transactions" -> transactions(arguments[1], arguments[2]);
+            case "commits" -> commits(arguments[1], arguments[2]);
+            default -> throw new IllegalArgumentException("unknown workload: " + arguments[0]);
+        };
+        var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        while (input.readLine() != null) {
+            long began = System.nanoTime();
+            long operations = 0;
+            while (System.nanoTime() - began < BLOCK_NS) {
+                operations += step.getAsInt();
+            }
+            System.out.println(operations * 1e9 / (System.nanoTime() - began));
+        }
+        System.exit(0);
+    }
+
+    /** Writes as fast as possible. */
+    private static IntSupplier records(String bootstrap, String topic) {
+        var producer = producer(Map.of("bootstrap.servers", bootstrap));
+        return () -> {
+            for (int sent = 0; sent < RECORDS_PER_FLUSH; sent++) {
+                producer.send(new ProducerRecord<>(topic, VALUE), (written, error) -> {
+                    if (error != null) {
+                        error.printStackTrace();
+                        Runtime.getRuntime().halt(1);
+                    }
+                });
+            }
+            producer.flush();
+            return RECORDS_PER_FLUSH;
+        };
+    }
+
+    /** Commits one record to each partition. */
+    private static IntSupplier transactions(String bootstrap, String topic) {
+        var producer = producer(Map.of("bootstrap.servers", bootstrap, "transactional.id", "blocks"));
+        producer.initTransactions();
+        int partitions = producer.partitionsFor(topic).size();
+        return () -> {
+            producer.beginTransaction();
+            for (int partition = 0; partition < partitions; partition++) {
+                producer.send(new ProducerRecord<>(topic, partition, null, VALUE));
+            }
+            producer.commitTransaction();
+            return 1;
+        };
+    }
+
+    /** Commits an offset and waits for the response. */
+    private static IntSupplier commits(String bootstrap, String topic) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", "blocks", "enable.auto.commit", false);
+        var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        var partition = new TopicPartition(topic, 0);
+        consumer.assign(List.of(partition));
+        return () -> {
+            consumer.commitSync(Map.of(partition, new OffsetAndMetadata(0)));
+            return 1;
+        };
+    }
+
+    private static KafkaProducer<byte[], byte[]> producer(Map<String, Object> settings) {
+        return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+}
