@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs a command beside a Kubernetes of one machine, which ends with the command. Needs root.
 # usage: cluster.sh TOOLS RAFTSMAN LOGS COMMAND...    TOOLS is the folder of `tests/compat/install.sh`.
-# DNS_CACHE_SECONDS defaults to 5. OTHER_PROGRAM names another version of RAFTSMAN that needs an image.
+# DNS_CACHE_SECONDS defaults to 5. OTHER_PROGRAM names another version of RAFTSMAN that needs an image, tagged with its
+# version or with OTHER_TAG.
 #
 # Everything has its own network without a way out, its own processes and its own mounts. All state is in memory, and the kernel's
 # settings and cgroups are read-only, so only LOGS stays on the machine. The command gets helm, kubectl and the cluster's DNS.
@@ -127,7 +128,7 @@ import_images() {
   install -D "$busybox" pause/sleep
   import pause test '{"Entrypoint": ["/sleep", "inf"]}'
   import_program "$program"
-  if [ -n "${OTHER_PROGRAM:-}" ]; then import_program "$OTHER_PROGRAM"; fi
+  if [ -n "${OTHER_PROGRAM:-}" ]; then import_program "$OTHER_PROGRAM" "${OTHER_TAG:-}"; fi
 }
 
 import_program() {
@@ -135,7 +136,7 @@ import_program() {
   sh "$repository/deploy/image/assemble.sh" stripped "$busybox" raftsman
   # Unlike a release, a debug build is not linked statically.
   for library in $(ldd stripped | grep -o '/[^ ]*'); do install -D "$library" "raftsman$library"; done
-  import raftsman "$("$1" --version | cut -d' ' -f2 | cut -d- -f1)" \
+  import raftsman "${2:-$("$1" --version | cut -d' ' -f2 | cut -d- -f1)}" \
     '{"Entrypoint": ["/entrypoint.sh"], "Env": ["PATH=/usr/local/bin:/bin", "KAFKA_LOG_DIRS=/var/lib/raftsman"]}'
 }
 
