@@ -9,7 +9,8 @@ const EVERYTHING: &str = "--set tls.existingSecret=t,users.existingSecret=u,rack
      --set bucket.url=s3://b/p,bucket.existingSecret=keys \
      --set registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true \
      --set external.type=LoadBalancer,external.host=k{index}.example,external.annotations.name=k{index}.example";
-const PRODUCTION: &str = "--set dedicatedControllers.enabled=true,allowDegradedUpgrade=g1-a,apply.file.topics[0].name=t \
+const PRODUCTION: &str = "--set dedicatedControllers.enabled=true,allowDegradedUpgrade=g1-a \
+     --set apply.file.topics[0].name=t \
      --set clients.authentication=mtls,clients.caSecret=c,external.tlsSecret=e,serviceAccount.annotations.role=r";
 const PROMETHEUS: &str = "--set metrics.existingSecret=m,podMonitor.enabled=true,podMonitor.labels.release=p";
 

@@ -114,7 +114,7 @@ spec:
         httpGet: {path: "{{ if include "raftsman.hasOldImage" . }}/ready{{ else }}/in-sync?limit=2{{ end }}", port: metrics}
         initialDelaySeconds: {{ include "raftsman.dnsDelay" . }}
         periodSeconds: 1
-        timeoutSeconds: 5
+        timeoutSeconds: 2
       resources: {{ and (not $isBroker) .Values.dedicatedControllers.resources | default .Values.resources | toJson }}
       {{- include "raftsman.container" . | nindent 6 }}
         - {name: data, mountPath: /var/lib/raftsman}
