@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, Protection, raftsman_binary};
+use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, Protection, WAIT_TIMEOUT, raftsman_binary, wait_until};
 
 pub const AUTHORIZER: [(&str, &str); 2] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -85,13 +85,23 @@ fn a_file_is_applied_completely_or_not_at_all() {
     apply("", &risky).expect(1, "add --allow-data-loss --allow-access-loss --allow-new-partitions.");
     apply("--allow-data-loss --allow-new-partitions", &risky).expect(1, "add --allow-access-loss.");
     apply("--prune --allow-access-loss", "acls: []").expect(1, "has no entries");
+    apply("--prune --allow-access-loss", "topics: [{name: 'no'}]\nacls:\n").expect(1, ":2: acls has no list");
+    let too_long = "a".repeat(3000);
+    let restricted = format!(
+        "acls:
+- {{principal: 'User:bob', topic: a, pattern: prefixed, operations: Read}}
+- {{principal: 'User:bob', group: {too_long}, permission: deny, operations: Read}}"
+    );
+    apply("--allow-access-loss", &restricted).expect(1, "standard input:3: ACL deny User:bob");
+    wait_until("the ALLOW without its DENY to be gone", WAIT_TIMEOUT, || export() == FILE);
     assert_eq!(export(), FILE);
     apply("--allow-data-loss --allow-access-loss --allow-new-partitions", &risky).expect(0, "Applied 5 changes.");
     assert_eq!(export(), risky);
 
     apply("", FILE).expect(1, ":6: topic orders: has 3 partitions");
     let only_topic = "topics: [{name: 'no'}]\ngroups: []\nacls: []\nquotas: []\n";
-    apply("--prune --allow-access-loss", only_topic).expect(0, "Applied 4 changes.");
+    apply("--prune --allow-access-loss", only_topic).expect(1, "earliest -> default (latest)  [--allow-data-loss");
+    apply("--prune --allow-access-loss --allow-data-loss", only_topic).expect(0, "Applied 4 changes.");
     let topics = risky.split("groups:").next().expect("the topics come first");
     assert_eq!(export(), format!("{topics}groups: []\nacls: []\nquotas: []\n"));
 }

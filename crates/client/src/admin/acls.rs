@@ -16,9 +16,21 @@ impl Client {
     /// # Errors
     /// The first rejection, or no server responded. The ACLs that were not rejected exist.
     pub async fn create_acls(&self, creations: Vec<AclCreation>) -> Result<(), ClientError> {
+        self.create_each_acl(creations).await?.into_iter().collect()
+    }
+
+    /// Like [`create_acls`](Self::create_acls), but returns a result for each ACL.
+    ///
+    /// # Errors
+    /// No server responded.
+    pub async fn create_each_acl(
+        &self,
+        creations: Vec<AclCreation>,
+    ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let what = "creating ACLs";
         let response = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
-        response.results.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned()))
+        let results = response.results.iter();
+        Ok(results.map(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned())).collect())
     }
 
     /// Deletes the ACLs that match one of the filters, and returns how many matched.

@@ -48,10 +48,11 @@ const UNCHANGED: &str = "Nothing was changed.";
   quotas:
     - {user: shop, config: {producer_byte_rate: 1048576}}
 
-Each topic, group, principal and quota in the file gets exactly these settings or ACLs. No topic is ever deleted.
+Each topic, group, principal and quota in the file gets exactly these settings or ACLs.
+No topic is ever deleted.
 
-The exit code is 0 if the cluster matches the file in the end, 3 if --dry-run finds changes, and 1 after an error or
-if a change lacks its flag.")]
+The exit code is 0 if the cluster matches the file in the end, 3 if --dry-run finds changes,
+and 1 after an error or if a change lacks its flag.")]
 pub struct Arguments {
     /// The YAML file, or - for standard input.
     file: PathBuf,
@@ -148,6 +149,12 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         let name = &source.name;
         return Err(Failure::Usage(format!("{name} has no entries, so --prune would remove everything. {UNCHANGED}")));
     }
+    if arguments.prune && !source.lines.blank_sections.is_empty() {
+        let errors = source.lines.blank_sections.iter().map(|(name, line)| {
+            (Some(*line), format!("{name} has no list. Write `{name}: []` to prune all, or remove the key to keep all"))
+        });
+        return Err(Failure::Usage(format!("{}\n{UNCHANGED}", located(&source.name, errors.collect()))));
+    }
     let target = arguments.cluster.resolve()?;
     block_on(async { apply(&choose_broker(&target.admin().await?).await?, &source, arguments).await })
 }
@@ -210,7 +217,7 @@ async fn execute(client: &Client, batches: &[Batch<'_>], source: &Source) -> Res
             Err(failure) => failure.to_string(),
         };
         return Err(Failure::Message(format!(
-            "{reason}\nThe plan is incomplete: at least {done} of its changes were made. Apply the file again."
+            "{reason}\nThe plan is incomplete: at least {done} of its changes were made. Fix the cause and apply again."
         )));
     }
     Ok(())

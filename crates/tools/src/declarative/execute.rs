@@ -165,10 +165,7 @@ impl Batch<'_> {
             Request::CreateAcls(_) | Request::DeleteAcls(_) if validate_only => {
                 return check_acl_permission(client).await;
             }
-            Request::CreateAcls(acls) => {
-                client.create_acls(acls.iter().map(creation).collect()).await.map_err(acl_failure)?;
-                Vec::new()
-            }
+            Request::CreateAcls(acls) => create_all_or_none(client, acls).await?,
             Request::DeleteAcls(acls) => {
                 client.delete_acls(acls.iter().map(filter).collect()).await.map_err(acl_failure)?;
                 Vec::new()
@@ -186,6 +183,24 @@ impl Batch<'_> {
         }
         Ok(rejections)
     }
+}
+
+/// A controller accepts or rejects each ACL by itself, which could leave an ALLOW without the DENY that restricts it.
+async fn create_all_or_none(client: &Client, acls: &[Acl]) -> Result<Vec<Result<(), ClientError>>, Failure> {
+    let mut results = client.create_each_acl(acls.iter().map(creation).collect()).await.map_err(acl_failure)?;
+    let errors = Vec::from_iter(results.iter().filter_map(|result| result.as_ref().err()).map(ToString::to_string));
+    let Some(cause) = errors.first() else { return Ok(results) };
+    let created = acls.iter().zip(&results).filter(|(_, result)| result.is_ok());
+    let created = Vec::from_iter(created.map(|(acl, _)| filter(acl)));
+    if !created.is_empty() {
+        client.delete_acls(created).await.map_err(|error| {
+            Failure::Message(format!("some new ACLs were rejected ({cause}), and the others stay in effect: {error}"))
+        })?;
+    } else if errors.len() > 1 && errors.iter().all(|error| error == cause) {
+        // The request as a whole was rejected, so no line of the file is at fault.
+        results.swap_remove(0).map_err(acl_failure)?;
+    }
+    Ok(results)
 }
 
 fn acl_failure(error: ClientError) -> Failure {
@@ -216,6 +231,7 @@ fn rejection(item: &[Change], error: ClientError) -> Rejection {
             "Create on the topic"
         }
         (_, Action::AddPartitions { .. }) => "Alter on the topic",
+        (Subject::Acl(_), _) => "Alter on the cluster",
         (Subject::Quota(_), _) => "AlterConfigs on the cluster",
         (Subject::Group(_), _) => "AlterConfigs on the group",
         _ => "AlterConfigs on the topic",

@@ -33,6 +33,9 @@ pub fn parse(text: &str) -> Result<(Spec, Lines), Vec<Mistake>> {
     if file.mistakes.is_empty() && file.spec == Spec::default() {
         file.report(mistake(1, format!("the file declares nothing; expected a list under {}", SECTIONS.join(", "))));
     }
+    let Spec { groups, acls, quotas, .. } = &file.spec;
+    let lacks_list = [("groups", groups.is_none()), ("acls", acls.is_none()), ("quotas", quotas.is_none())];
+    file.lines.blank_sections.retain(|name, _| lacks_list.contains(&(*name, true)));
     if file.mistakes.is_empty() { Ok((file.spec, file.lines)) } else { Err(file.mistakes) }
 }
 
@@ -54,7 +57,10 @@ impl File {
             Err(mistake) => return self.mistakes.push(mistake),
         };
         let entries = match &section.node.value {
-            Value::Null => return,
+            Value::Null => {
+                self.lines.blank_sections.insert(name, section.line);
+                return;
+            }
             Value::List(entries) => entries,
             _ => return self.report(mistake(section.line, format!("{name} must be a list: begin each entry with -"))),
         };
@@ -248,13 +254,17 @@ fn known_key(member: &Member, keys: &[&'static str]) -> Result<&'static str, Mis
     mistake(member.line, format!("unknown key {:?}; {remedy}", member.key))
 }
 
+fn check_length(member: &Member, value: &str) -> Result<(), Mistake> {
+    if value.len().max(member.key.len()) > MAX_TEXT_BYTES {
+        return mistake(member.line, format!("a key or value has more than {MAX_TEXT_BYTES} bytes"));
+    }
+    Ok(())
+}
+
 fn text_in(member: &Member) -> Result<&str, Mistake> {
     let Member { key, line, node } = member;
     match &node.value {
-        Value::Text(text) if text.len().max(key.len()) > MAX_TEXT_BYTES => {
-            mistake(*line, format!("a key or value has more than {MAX_TEXT_BYTES} bytes"))
-        }
-        Value::Text(text) => Ok(text),
+        Value::Text(text) => check_length(member, text).map(|()| &**text),
         Value::Null => mistake(*line, format!("{key} has no value; give it one, or remove the line")),
         _ => mistake(*line, format!("{key} must be a single value")),
     }
@@ -271,7 +281,8 @@ fn name_in(member: &Member) -> Result<&str, Mistake> {
 fn joined(member: &Member) -> Result<String, Mistake> {
     let Value::List(items) = &member.node.value else { return text_in(member).map(str::to_owned) };
     let texts = items.iter().map(|item| text_in(&Member { node: item.clone(), ..member.clone() }).map(str::to_owned));
-    Ok(texts.collect::<Result<Vec<_>, _>>()?.join(","))
+    let text = texts.collect::<Result<Vec<_>, _>>()?.join(",");
+    check_length(member, &text).map(|()| text)
 }
 
 fn count<T: TryFrom<i64>>(member: &Member) -> Result<T, Mistake> {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use raftsman_client::QuotaEntity;
-use raftsman_metadata::{Acl, Mirror, Operation, PatternType};
-use raftsman_types::listed;
+use raftsman_metadata::{Acl, Mirror, Operation, PatternType, ResourceType};
+use raftsman_types::{listed, validate_topic_name};
 
 use super::risk::{self, Protected, Risk};
 use super::spec::{Problem, Settings, Spec, Subject, Topic};
@@ -140,9 +140,10 @@ impl Plan {
         }
         let factors = &present.replication_factors;
         match topic.replication_factor.and_then(|wanted| usize::try_from(wanted).ok()) {
-            Some(wanted) if !factors.contains(&wanted) => {
+            // A partition with fewer replicas than the file promises is a difference, even if the others have enough.
+            Some(wanted) if factors.first() != Some(&wanted) => {
                 let message = format!(
-                    "has the replication factor {}, and apply moves no replicas. Change it to {wanted} with \
+                    "has partitions with {} replicas, and apply moves no replicas. Give all {wanted} with \
                      kafka-reassign-partitions first, or remove replication-factor",
                     listed(factors, 5)
                 );
@@ -250,6 +251,11 @@ fn why_ineffective(acl: &Acl) -> Option<&'static str> {
         Some("a host must be an IP address, a network or *")
     } else if acl.name.ends_with('*') && (acl.name.len() > 1 || acl.pattern_type == PatternType::Prefixed) {
         Some("* is a wildcard only as a whole literal name. For a prefix, omit the * and write pattern: prefixed")
+    } else if acl.resource_type == ResourceType::Topic
+        && !["*", ".", ".."].contains(&&*acl.name)
+        && validate_topic_name(&acl.name).is_err()
+    {
+        Some("no topic can have this name. For several topics, write several entries")
     } else if acl.operation != Operation::All && !acl.resource_type.operations().contains(&acl.operation) {
         Some("this type of resource has no such operation")
     } else {

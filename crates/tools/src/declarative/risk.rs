@@ -37,6 +37,8 @@ enum Danger {
     Lower,
     Becomes(&'static str),
     AnyChange,
+    /// A share group may begin at a later offset in the partitions that it has not read yet.
+    LaterStart,
 }
 
 const DELETES: &str = "can delete records";
@@ -44,7 +46,7 @@ const COMPACTS: &str = "compaction removes records sooner";
 const WEAKENS: &str = "a failure can lose acknowledged records";
 const DROPS_JOBS: &str = "failed jobs are no longer saved";
 
-const GUARDED: [(&str, Danger, &str); 13] = [
+const GUARDED: [(&str, Danger, &str); 15] = [
     (topic::RETENTION_MS.name(), Danger::Lower, DELETES),
     (topic::RETENTION_BYTES.name(), Danger::Lower, DELETES),
     (topic::CLEANUP_POLICY.name(), Danger::AnyChange, DELETES),
@@ -55,6 +57,8 @@ const GUARDED: [(&str, Danger, &str); 13] = [
     (topic::MIN_INSYNC_REPLICAS.name(), Danger::Lower, WEAKENS),
     (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), Danger::Becomes("true"), WEAKENS),
     (topic::DURABILITY.name(), Danger::Becomes("written"), WEAKENS),
+    (topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name(), Danger::Becomes("false"), DROPS_JOBS),
+    (group::SHARE_AUTO_OFFSET_RESET.name(), Danger::LaterStart, "can skip jobs that are waiting"),
     (group::SHARE_DELIVERY_COUNT_LIMIT.name(), Danger::Lower, "jobs are given up sooner"),
     (group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name(), Danger::Becomes(""), DROPS_JOBS),
     (group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE.name(), Danger::Becomes("false"), DROPS_JOBS),
@@ -73,6 +77,9 @@ pub fn of_setting(name: &str, before: Option<&str>, after: Option<&str>) -> Opti
         Danger::Lower => limit(after).unwrap_or(0) < limit(before).unwrap_or(u64::MAX),
         Danger::Becomes(value) => before != Some(value) && after.is_none_or(|after| after == value),
         Danger::AnyChange => before.is_none() || before != after,
+        Danger::LaterStart => {
+            before != Some("latest") && after != Some("earliest") && (before.is_none() || before != after)
+        }
     };
     is_dangerous.then_some(Risk { flag: Flag::DataLoss, reason })
 }

@@ -88,6 +88,8 @@ quotas:
 #[test]
 fn a_section_without_a_list_is_not_managed() {
     assert_eq!(render(&spec("topics: []\nacls:\nquotas: ~\n")), "topics: []\n");
+    let (_, lines) = parse("topics:\nacls:\nquotas:\n---\nquotas: []\n").unwrap();
+    assert_eq!(Vec::from_iter(lines.blank_sections), [("acls", 2)]);
 }
 
 #[test]
@@ -125,6 +127,7 @@ fn mistakes_have_their_line() {
         ("topics:\n- name: a\n  config:\n    flush.ms: 1\n    FLUSH.MS: 2", "5: duplicate key flush.ms"),
         ("topics:\n- name: a\n  config:\n    retention: {ms: 1}", "4: retention must be a single value"),
         ("topics:\n- name: a\n  config: [a=b]", "3: config must be a map"),
+        (&format!("topics:\n- name: a\n  config:\n    a: [{}]", "a,".repeat(20_000)), "4: a key or value has more"),
         ("topics:\n- name: a\n\tpartitions: 1", "3: invalid YAML: indent with spaces"),
         ("topics: !include other.yaml", "1: the tag !include is not supported"),
         ("topics:\n- <<: text", "2: only maps can be merged"),

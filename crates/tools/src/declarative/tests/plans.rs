@@ -66,6 +66,8 @@ fn only_settings_that_can_lose_data_need_the_flag() {
         ("remote.storage.enable: false", "remote.storage.enable: true", false),
         ("min.insync.replicas: 2", "min.insync.replicas: 1", true),
         ("unclean.leader.election.enable: false", "unclean.leader.election.enable: true", true),
+        ("errors.deadletterqueue.group.enable: true", "errors.deadletterqueue.group.enable: false", true),
+        ("errors.deadletterqueue.group.enable: false", "errors.deadletterqueue.group.enable: true", false),
         ("segment.ms: 5", "segment.ms: 1", false),
         // The defaults of these settings are unknown.
         ("delete.retention.ms: 5", "", true),
@@ -83,7 +85,7 @@ fn partitions_only_grow_and_replicas_stay() {
     for (entry, expected) in [
         ("partitions: 4", "~ topic t: partitions 3 -> 4  [--allow-new-partitions: moves keys to other partitions]"),
         ("partitions: 2", "ERROR topic t: has 3 partitions, and their number can only grow"),
-        ("replication-factor: 2", "ERROR topic t: has the replication factor 3, and apply moves no replicas"),
+        ("replication-factor: 2", "ERROR topic t: has partitions with 3 replicas, and apply moves no replicas"),
     ] {
         let printed = printed(&format!("topics: [{{name: t, {entry}}}]"), &state, false);
         assert!(printed.starts_with(expected), "{printed}");
@@ -91,6 +93,31 @@ fn partitions_only_grow_and_replicas_stay() {
     assert_eq!(printed("topics: [{name: t, partitions: 3, replication-factor: 3}]", &state, false), "");
     let printed = printed("topics: [{name: a.b}, {name: a_b}]", &state, false);
     assert!(printed.starts_with("+ topic a.b\nERROR topic a_b: collides with a.b"), "{printed}");
+}
+
+#[test]
+fn a_partition_with_too_few_replicas_is_a_difference() {
+    let mut state = cluster(&topic(""));
+    state.topics.get_mut("t").unwrap().replication_factors.insert(1);
+    let with_factor = |factor| printed(&format!("topics: [{{name: t, replication-factor: {factor}}}]"), &state, false);
+    assert!(with_factor(3).starts_with("ERROR topic t: has partitions with 1, 3 replicas"), "{}", with_factor(3));
+    assert_eq!(with_factor(1), "WARN topic t has partitions with 1, 3 replicas");
+}
+
+#[test]
+fn a_later_start_of_a_share_group_needs_the_flag() {
+    let group = |start: &str| format!("groups: [{{name: g, config: {{share.auto.offset.reset: '{start}'}}}}]");
+    for (before, after, needs_flag) in [
+        ("earliest", "latest", true),
+        ("earliest", "by_duration:PT1H", true),
+        ("by_duration:PT2H", "by_duration:PT1H", true),
+        ("by_duration:PT1H", "earliest", false),
+        ("latest", "by_duration:PT1H", false),
+        ("latest", "earliest", false),
+    ] {
+        let expected = [needs_flag.then_some(Flag::DataLoss)];
+        assert_eq!(flags(&group(after), &cluster(&group(before))), expected, "{before} -> {after}");
+    }
 }
 
 #[test]
@@ -201,6 +228,7 @@ fn entries_that_match_no_client_get_a_warning() {
         ("acls: [{principal: 'User: a', topic: t, operations: Read}]", "a blank"),
         ("acls: [{principal: 'User:a', topic: t, operations: Read, host: app1}]", "must be an IP address"),
         ("acls: [{principal: 'User:a', topic: 'team.*', operations: Read}]", "pattern: prefixed"),
+        ("acls: [{principal: 'User:a', topic: 'a,b', operations: Read}]", "no topic can have this name"),
         ("acls: [{principal: 'User:a', group: g, operations: Write}]", "no such operation"),
         ("quotas: [{user: <default>, config: {request_percentage: 5}}]", "write default-user: true"),
     ] {
