@@ -58,7 +58,7 @@ impl KeepAlive {
 
     /// A late ping means that this process was paused, so the peer still gets time to respond.
     fn fails_at(self, last_read: Instant, pinged_at: Instant) -> Instant {
-        let grace = self.silence_limit.saturating_sub(GRACE_BELOW_LIMIT).min(MAX_GRACE);
+        let grace = self.silence_limit.saturating_sub(GRACE_BELOW_LIMIT.max(self.ping_interval)).min(MAX_GRACE);
         (last_read + self.silence_limit).max(pinged_at + grace)
     }
 }
@@ -348,6 +348,14 @@ mod tests {
             }
             assert_eq!(next_tick(pinged_at, keep_alive.ping_interval), pinged_at + keep_alive.ping_interval);
         }
+    }
+
+    #[test]
+    fn a_server_that_pings_late_keeps_its_silence_limit() {
+        let (silence_limit, ping_interval) = (Duration::from_secs(2), Duration::from_millis(750));
+        let keep_alive = KeepAlive { silence_limit, ping_interval, min_idle: ping_interval };
+        let last_read = Instant::now();
+        assert_eq!(keep_alive.fails_at(last_read, keep_alive.ping_at(last_read)), last_read + silence_limit);
     }
 
     #[tokio::test]

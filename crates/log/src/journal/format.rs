@@ -10,7 +10,7 @@
 //!
 //! A frame that is written while earlier ones are not durable yet begins with an *overlap marker*. That is an entry of
 //! kind 2 for partition -1 of the topic ID 0, whose offset is the position of the first such frame. Releases up to 0.3.0
-//! read it as an entry without effect.
+//! read it as an entry without effect, but report a missing frame before it as corruption.
 //!
 //! The salt is a random number in the file's name, and changes whenever the file is reused. A frame is valid only with
 //! the current salt, so a replay never accepts a frame from an earlier use, or record data that looks like a frame.
@@ -116,7 +116,8 @@ pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
 ///
 /// # Errors
 /// Returns the position of a corrupt frame. An invalid frame is corrupt rather than torn if a later frame was written
-/// after it had become durable. Other later frames are ignored, because no commit has depended on them.
+/// after it had become durable. Other later frames are ignored, because a commit waits for all earlier frames. Like the
+/// last frame, those that overlap it therefore look torn even if they were corrupted after their commit.
 pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize), usize> {
     let mut entries = Vec::new();
     let mut position = 0;
@@ -132,6 +133,11 @@ pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize)
     let was_durable =
         later_frames.any(|mut body| take_overlap_marker(&mut body).is_none_or(|pending| pending > position as u64));
     if was_durable { Err(position) } else { Ok((entries, position)) }
+}
+
+/// Counts the valid frames in `rest`, the part of a file after the frames that are replayed.
+pub(super) fn count_ignored_frames(salt: u64, rest: &Bytes) -> usize {
+    (0..rest.len()).step_by(BLOCK_BYTES).filter_map(|position| frame_at(salt, rest, position)).count()
 }
 
 /// Removes the overlap marker from the start of a frame's entries, if there is one, and returns its position.

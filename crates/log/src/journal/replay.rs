@@ -8,7 +8,9 @@ use bytes::Bytes;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::file::Generation;
-use super::format::{BLOCK_BYTES, Entry, FILLER, decode_file, has_lost_frames, is_torn, length_of};
+use super::format::{
+    BLOCK_BYTES, Entry, FILLER, count_ignored_frames, decode_file, has_lost_frames, is_torn, length_of,
+};
 use super::head::Head;
 use crate::atomic_file::write_renamed;
 use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, quoted, unreadable};
@@ -90,6 +92,9 @@ impl JournalContent {
             let (entries, end) = decode_file(generation.salt, &bytes).map_err(|position| corrupt(&path, position))?;
             entries.into_iter().for_each(|entry| content.add(entry));
             let rest = bytes.get(end..).unwrap_or_default();
+            if is_torn(generation.salt, rest) {
+                warn_of_ignored_frames(&path, end, count_ignored_frames(generation.salt, &bytes.slice(end..)));
+            }
             if has_lost_frames(generation.salt, rest, !heads.is_empty()) {
                 content.defect = Some("a journal file was truncated or zeroed");
             }
@@ -279,6 +284,17 @@ pub(super) fn read_file(fs: &dyn FileSystem, path: &Path) -> Result<Bytes, Stora
     let mut bytes = vec![0; file.length().context("read", path)? as usize];
     let read = read_full_at(&*file, &mut bytes, 0).context("read", path)?;
     Ok(Bytes::from(bytes).slice(..read))
+}
+
+fn warn_of_ignored_frames(path: &Path, position: usize, count: usize) {
+    if count > 0 {
+        tracing::warn!(
+            journal = %path.display(),
+            "ignoring an invalid write at byte {position} and the {count} writes that overlapped it. After a power \
+             failure this is expected, and none of them was acknowledged. Otherwise the disk may have corrupted the \
+             write, and partitions without another replica may have lost their last records"
+        );
+    }
 }
 
 /// Returns whether these are the two files of the journal that was last in use.

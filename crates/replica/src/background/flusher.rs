@@ -124,18 +124,19 @@ pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
 fn flush_queued<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
     while let Some(dirty) = directory.flushes.next(|| core.now()) {
         let mut dirty = dirty.into_iter();
-        let mut overlaps_since = None;
+        let mut journal_write = None;
         while dirty.len() > 0 && !directory.is_offline() {
             let round = FlushRound::begin(core, directory, dirty.by_ref().take(directory.max_logs_per_flush()));
             if round.allows_overlap() && dirty.len() == 0 {
-                if directory.flushes.allow_overlap() {
+                let (write, needs_thread) = directory.flushes.allow_overlap(core.now());
+                journal_write = Some(write);
+                if needs_thread {
                     add_thread(scope, core, directory);
                 }
-                overlaps_since = Some(Instant::now());
             }
             round.complete();
         }
-        directory.flushes.end(overlaps_since.map(|since| since.elapsed()));
+        directory.flushes.end(core.now(), journal_write);
     }
 }
 

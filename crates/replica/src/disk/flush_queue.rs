@@ -4,7 +4,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use raftsman_types::MonotonicTime;
 
-use super::flush_pacing::{FlushPacing, MAX_RUNNING};
+use super::flush_pacing::{FlushPacing, JournalWrite, MAX_DEPTH};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FlushUrgency {
@@ -155,26 +155,24 @@ impl<T> FlushQueue<T> {
     }
 
     /// Lets the next group commit begin before the caller's has ended, if the disk is slow. Call this only if the
-    /// caller's writes nothing but the journal. Returns whether the caller should start another flush thread.
-    #[must_use]
-    pub fn allow_overlap(&self) -> bool {
+    /// caller's writes nothing but the journal. Also returns whether the caller should start another flush thread.
+    pub fn allow_overlap(&self, now: MonotonicTime) -> (JournalWrite, bool) {
         let mut state = self.state.lock();
-        state.pacing.allow_overlap();
+        let write = state.pacing.allow_overlap(now);
         if state.has_waiter {
             self.wake_pausing(&state);
-            return false;
+            return (write, false);
         }
-        let needs_thread = state.pacing.has_overlap_capacity()
-            && !self.wake_spare.notify_one()
-            && state.additional_threads + 1 < MAX_RUNNING;
+        let needs_thread =
+            state.pacing.may_overlap(now) && !self.wake_spare.notify_one() && state.additional_threads + 1 < MAX_DEPTH;
         state.additional_threads += usize::from(needs_thread);
-        needs_thread
+        (write, needs_thread)
     }
 
-    /// Reports the end of a group commit, with its duration if it has [allowed an overlap](FlushQueue::allow_overlap).
-    pub fn end(&self, journal_time: Option<Duration>) {
+    /// Reports the end of a group commit, with the result of its [`allow_overlap`](FlushQueue::allow_overlap), if any.
+    pub fn end(&self, now: MonotonicTime, write: Option<JournalWrite>) {
         let mut state = self.state.lock();
-        state.pacing.end(journal_time);
+        state.pacing.end(now, write);
         self.wake_pausing(&state);
     }
 
@@ -205,7 +203,7 @@ mod tests {
         // This clock stands still, so that delayed flushes never become due.
         std::thread::spawn(move || {
             while let Some(all) = taking.next(|| MonotonicTime::from_millis(1)) {
-                taking.end(None);
+                taking.end(MonotonicTime::from_millis(1), None);
                 taken.send(all).unwrap();
             }
         });
@@ -230,7 +228,7 @@ mod tests {
         let began = MonotonicTime::from_millis(10);
         push(&queue, 1, FlushUrgency::Urgent);
         assert_eq!(queue.next(|| began).unwrap(), [1]);
-        queue.end(None);
+        queue.end(began, None);
         push(&queue, 2, FlushUrgency::Delayed);
         let clock = AtomicBool::new(false);
         let later = || if clock.swap(true, Ordering::Relaxed) { began + DELAYED_FLUSH_INTERVAL } else { began };
@@ -241,23 +239,18 @@ mod tests {
     #[test]
     fn a_slow_disk_gets_a_second_thread_which_does_not_wait_for_the_first() {
         let queue = FlushQueue::default();
-        let clock = Mutex::new(MonotonicTime::default());
-        let begin = |dirty| {
-            let later = *clock.lock() + Duration::from_millis(1);
-            *clock.lock() = later;
-            push(&queue, dirty, FlushUrgency::Urgent);
-            assert_eq!(queue.next(|| *clock.lock()).unwrap(), [dirty]);
-            queue.allow_overlap()
+        let at = MonotonicTime::from_millis;
+        let begin = |ms| {
+            push(&queue, 1, FlushUrgency::Urgent);
+            assert_eq!(queue.next(|| at(ms)).unwrap(), [1]);
+            queue.allow_overlap(at(ms))
         };
-        for _ in 0..20 {
-            assert!(!begin(0), "a fast disk needs one thread");
-            queue.end(Some(Duration::from_micros(200)));
+        for ms in (0..12).step_by(2) {
+            let (write, needs_thread) = begin(ms);
+            assert!(!needs_thread, "the disk is not known to be slow yet");
+            queue.end(at(ms + 2), Some(write));
         }
-        for _ in 0..6 {
-            assert!(!begin(0));
-            queue.end(Some(Duration::from_millis(2)));
-        }
-        assert!(begin(1));
-        assert!(begin(2), "it has begun although the first has not ended");
+        assert!(begin(20).1);
+        assert!(!begin(21).1, "it has begun although the first has not ended, and a third may not");
     }
 }

@@ -222,6 +222,10 @@ impl Partition {
                         let producers = producers_for(&state.log, error, start);
                         send_stream.reject_with_producers(key.subscription, error, start, producers, Some(0));
                     }
+                    if leader.machine.is_superseded() {
+                        // Send the consumers to the new leader before this broker's metadata names it.
+                        state.readers.wake();
+                    }
                 }
                 LeaderEffect::Recopy { key, compacted_upto } => {
                     if let Some(send_stream) = leader.end(key) {
