@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::error::LinkError;
 use crate::late_commits::known_late_commits;
 use crate::rewind::lower_offsets;
-use crate::round::{Round, pause};
+use crate::round::{Round, wait_for_next_round};
 use crate::rules::account::{SourceUse, known_growth, source_use};
 use crate::rules::progress::local_step;
 use crate::rules::topics::{Selection, tombstone_retention_ms};
@@ -20,10 +20,10 @@ use crate::rules::{note, reports_of};
 use crate::running::{RunningLink, SyncStatus};
 use crate::synchronizer::{Synced, Synchronizer};
 
-/// Rounds may be incomplete for this long, plus two sync intervals, before that is an error.
+/// Rounds may be incomplete for this long, plus two sync intervals, before the link reports an error.
 const OMISSION_GRACE: Duration = Duration::from_secs(5);
 
-/// Stores what the leaders report, and takes the steps that need nothing else.
+/// Stores the leaders' reports in the metadata, and makes the state transitions that do not need the source cluster.
 pub(crate) async fn advance(running: Arc<RunningLink>) {
     loop {
         let (image, mut is_busy) = (running.host.image(), false);
@@ -39,13 +39,13 @@ pub(crate) async fn advance(running: Arc<RunningLink>) {
             if let Err(error) = round.send(sync).await {
                 tracing::info!(link = %running.name, "storing the link's progress will be retried: {error}");
             }
-            is_busy = round.has(|state| !matches!(state, LinkState::Following | LinkState::Paused));
+            is_busy = round.has_topic_in(|state| !matches!(state, LinkState::Following | LinkState::Paused));
         }
-        pause(&running, &image, is_busy, &Notify::new()).await;
+        wait_for_next_round(&running, &image, is_busy, &Notify::new()).await;
     }
 }
 
-/// Copies everything but the records, keeps the link's account, and completes promotions.
+/// Copies everything except the records, maintains the link's account (see `rules::account`), and completes promotions.
 pub(crate) async fn synchronize(running: Arc<RunningLink>) {
     let mut state = None;
     loop {
@@ -60,27 +60,29 @@ pub(crate) async fn synchronize(running: Arc<RunningLink>) {
                 record_idle(running.sync.lock().get_or_insert_default());
             } else {
                 let outcome = state.run(&round).await;
-                is_busy =
-                    round.has(|state| matches!(state, LinkState::Sealing | LinkState::Recopying)) && outcome.is_ok();
-                record(&running, started, used, outcome);
+                is_busy = round.has_topic_in(|state| matches!(state, LinkState::Sealing | LinkState::Recopying))
+                    && outcome.is_ok();
+                record_outcome(&running, started, used, outcome);
             }
         } else {
             state = None;
             *running.sync.lock() = None;
         }
-        pause(&running, &image, is_busy, &running.needs_check).await;
+        wait_for_next_round(&running, &image, is_busy, &running.needs_check).await;
     }
 }
 
-/// The problems in the metadata count even if the source never responds.
+/// The status before the first round. It includes the problems stored in the metadata, because they apply even if the
+/// source never responds.
 fn first_status(round: &Round<'_>) -> SyncStatus {
-    // Every round reports an invalid pattern.
+    // An invalid pattern is ignored here, because every round reports it.
     let notes = Selection::of(&round.link.settings)
         .map(|it| [known_growth(&round.running.name, round.link, &it), known_late_commits(round, &it)].concat());
     SyncStatus { notes: notes.unwrap_or_default(), ..SyncStatus::default() }
 }
 
-/// An operator has failed the link over, which accepts its problems. What it had left out stays visible.
+/// Updates the status of a link that no longer uses its source. The operator accepted the link's problems by failing it
+/// over, so they become plain notes, which still show what was not copied.
 fn record_idle(status: &mut SyncStatus) {
     let mut notes = std::mem::take(&mut status.notes);
     notes.retain(|note| !is_about_promotion(&note.kind));
@@ -92,8 +94,8 @@ fn is_about_promotion(kind: &str) -> bool {
     matches!(NoteKind::from_name(kind), Some(NoteKind::Waiting | NoteKind::Blocked))
 }
 
-/// After an error, the problems of the last complete round remain.
-fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Result<Synced, LinkError>) {
+/// Updates the status with the outcome of a round. After an error, the problems of the last complete round remain.
+fn record_outcome(running: &RunningLink, started: Instant, used: SourceUse, outcome: Result<Synced, LinkError>) {
     let mut status = running.sync.lock();
     let status = status.get_or_insert_default();
     let incomplete_since = *status.incomplete_since.get_or_insert(started);
@@ -112,7 +114,7 @@ fn record(running: &RunningLink, started: Instant, used: SourceUse, outcome: Res
         Err(error) => {
             let is_earlier_error = |kind: &str, subject: &str| kind == NoteKind::Unchecked.name() && subject.is_empty();
             status.notes.retain(|it| !is_about_promotion(&it.kind) && !is_earlier_error(&it.kind, &it.subject));
-            // `describe` prints the error of a link that copies.
+            // `describe` already prints the error of a link that is copying, so only a watching link adds it here.
             let cause = if used == SourceUse::Watched { format!(": {error}") } else { ".".to_owned() };
             let message = format!("It is unknown whether the source has new records{cause}");
             status.notes.push(note(NoteKind::Unchecked, "", &message));

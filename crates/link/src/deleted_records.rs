@@ -1,4 +1,4 @@
-//! Reports failed-over topics that have lost records here which the source still has.
+//! Reports failed-over topics from which this cluster has deleted records that the source still has.
 
 use futures::future::join_all;
 use raftsman_metadata::NoteKind;
@@ -10,7 +10,8 @@ use crate::rules::account::Survey;
 use crate::rules::positions::first_unexpired;
 use crate::source::Source;
 
-/// Turns the note of an otherwise complete topic into a problem, also if a log start offset is unknown.
+/// Turns the note of an otherwise complete topic into a problem if records were deleted, or if a log start offset is
+/// unknown.
 pub(crate) async fn report_deleted_records(
     round: &Round<'_>,
     source: &Source,

@@ -20,22 +20,23 @@ use crate::rules::copy::{CopyEvent, CopyRequest, Now};
 use crate::running::{RunningLink, blocking};
 use crate::source::client_options;
 
-/// The first version of Fetch that names topics by ID, and so cannot read a recreated topic.
+/// The first version of Fetch that identifies topics by ID, and so cannot read a recreated topic by mistake.
 const FETCH_BY_ID: i16 = 13;
 const LIST_OFFSETS_VERSION: i16 = 7;
 
-const RESPONSE_BYTES: i64 = 4 << 20;
+const MAX_RESPONSE_BYTES: i64 = 4 << 20;
 const IDLE_WAIT: Duration = Duration::from_millis(500);
 
-/// The wait while a promotion runs, or while a partition is left out of the requests.
+/// The maximum wait of a fetch during a promotion, or while a partition is omitted from the requests.
 const SHORT_WAIT: Duration = Duration::from_millis(100);
 
-/// The source reads every partition of a request, so small responses are spaced by this much per partition.
+/// After a small response, the next fetch is delayed by this much per partition, because the source reads every
+/// partition of each request.
 const LINGER_PER_PARTITION: Duration = Duration::from_micros(100);
 const MIN_LINGER: Duration = Duration::from_millis(10);
 
 /// How long a connection is kept while its server leads none of the requested partitions.
-const MISDIRECTION_TIMEOUT: Duration = Duration::from_secs(2);
+const WRONG_BROKER_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SourceBroker {
@@ -46,7 +47,7 @@ pub(crate) struct SourceBroker {
 
 /// A partition in a request.
 #[derive(Clone)]
-struct Requested {
+struct RequestedPartition {
     at: TopicIdPartition,
     topic: Str,
     source_topic_id: Uuid,
@@ -72,15 +73,15 @@ impl Response {
     }
 }
 
-/// Detects a connection to the wrong broker if the source does not confirm its identity. A connection that serves any
-/// partition is kept, because reconnecting interrupts all of them.
+/// Detects a connection to the wrong broker when the source does not confirm its identity. A connection that serves any
+/// partition is kept, because reconnecting interrupts all partitions.
 #[derive(Default)]
-struct Misdirection {
+struct WrongBrokerDetector {
     since: Option<Instant>,
 }
 
-impl Misdirection {
-    /// Takes the error of each partition in a response. Returns one of them if it is time to reconnect.
+impl WrongBrokerDetector {
+    /// Takes the error of each partition in a response. Returns one of the errors if the fetcher should reconnect.
     fn observe(&mut self, now: Instant, errors: impl IntoIterator<Item = Option<ErrorCode>>) -> Option<ErrorCode> {
         let mut found = None;
         for error in errors {
@@ -97,7 +98,7 @@ impl Misdirection {
         }
         let code = found?;
         self.since.get_or_insert(now);
-        self.since.take_if(|since| now - *since >= MISDIRECTION_TIMEOUT).map(|_| code)
+        self.since.take_if(|since| now - *since >= WRONG_BROKER_TIMEOUT).map(|_| code)
     }
 }
 
@@ -106,14 +107,14 @@ pub(crate) struct Fetcher {
     broker: SourceBroker,
     options: ClientOptions,
     connection: Option<Connection>,
-    misdirection: Misdirection,
-    /// The next request starts with this partition, for which the last response had no space.
+    wrong_broker: WrongBrokerDetector,
+    /// The partition that the next request starts with, because it did not fit in the last response.
     first: Option<TopicIdPartition>,
 }
 
 impl Fetcher {
     pub fn new(link: Arc<RunningLink>, broker: SourceBroker, options: ClientOptions) -> Fetcher {
-        Fetcher { link, broker, options, connection: None, misdirection: Misdirection::default(), first: None }
+        Fetcher { link, broker, options, connection: None, wrong_broker: WrongBrokerDetector::default(), first: None }
     }
 
     pub async fn run(mut self) {
@@ -136,13 +137,14 @@ impl Fetcher {
 
     fn response_bytes(&self) -> i32 {
         match self.link.link.settings.bytes_per_second {
-            0 => RESPONSE_BYTES as i32,
-            rate => (rate / 4).clamp(1024, RESPONSE_BYTES) as i32,
+            0 => MAX_RESPONSE_BYTES as i32,
+            rate => (rate / 4).clamp(1024, MAX_RESPONSE_BYTES) as i32,
         }
     }
 
-    /// The partitions that need their bounds, or else a fetch, and how long the source may wait for records.
-    fn plan(&self, bounds: bool) -> (Vec<Requested>, Duration) {
+    /// Selects the partitions that need their bounds if `bounds` is set, and otherwise those that are ready to fetch.
+    /// Also returns how long the source may wait for records.
+    fn plan(&self, bounds: bool) -> (Vec<RequestedPartition>, Duration) {
         let (link, now) = (&self.link, self.link.now().monotonic);
         let is_mine = |broker| broker == self.broker.id;
         let partitions = link.partitions.lock();
@@ -158,7 +160,7 @@ impl Fetcher {
             let partitions = link.partitions.lock();
             let led = partitions.get(at)?;
             is_urgent |= led.copy.state().is_promoting();
-            Some(Requested {
+            Some(RequestedPartition {
                 request: led.copy.next_request(now, &log).filter(|it| (*it == CopyRequest::Bounds) == bounds)?,
                 source_epoch: led.copy.leader().filter(|it| is_mine(it.broker))?.epoch,
                 at: *at,
@@ -174,12 +176,16 @@ impl Fetcher {
         (planned, wait)
     }
 
-    /// Sends the request and applies the response. Returns the size of its records.
-    async fn round(&mut self, requested: Vec<Requested>, wait: Duration) -> usize {
+    /// Sends a request and applies the response. Returns the size of the received records in bytes.
+    async fn round(&mut self, requested: Vec<RequestedPartition>, wait: Duration) -> usize {
         if requested.is_empty() {
             return 0;
         }
-        let responses = self.ask(&requested, wait).await.map_err(|error| self.disconnected(&error)).unwrap_or_default();
+        let responses = self
+            .send_request(&requested, wait)
+            .await
+            .map_err(|error| self.handle_disconnect(&error))
+            .unwrap_or_default();
         let (mut bytes, mut served, mut starved) = (0, Vec::new(), None);
         for (partition, response) in &responses {
             let (Response::Fetched(_, data), CopyRequest::Fetch(offset)) = (response, partition.request) else {
@@ -207,7 +213,8 @@ impl Fetcher {
             responses.into_iter().for_each(|(partition, response)| apply(&link, &partition, response));
         })
         .await;
-        // The previous append has to be committed before the next fetch. A slow partition is left out of that fetch.
+        // The previous append must be committed before the next fetch. A partition that commits too slowly is omitted
+        // from that fetch.
         let deadline = Instant::now() + SHORT_WAIT;
         for (at, log) in served.into_iter().filter(|(_, log)| log.high_watermark < log.end) {
             let _is_left_out = self.link.host.replicas.await_commit(at, log.leader_epoch, log.end - 1, deadline).await;
@@ -215,7 +222,7 @@ impl Fetcher {
         bytes
     }
 
-    fn disconnected(&self, error: &ClientError) {
+    fn handle_disconnect(&self, error: &ClientError) {
         let now = self.link.now().monotonic;
         for led in self.link.partitions.lock().values_mut() {
             if led.copy.leader().is_some_and(|leader| leader.broker == self.broker.id) {
@@ -225,11 +232,11 @@ impl Fetcher {
         self.link.needs_lookup.notify_one();
     }
 
-    async fn ask(
+    async fn send_request(
         &mut self,
-        requested: &[Requested],
+        requested: &[RequestedPartition],
         wait: Duration,
-    ) -> Result<Vec<(Requested, Response)>, ClientError> {
+    ) -> Result<Vec<(RequestedPartition, Response)>, ClientError> {
         let is_bounds = requested.iter().all(|it| it.request == CopyRequest::Bounds);
         // A closed connection fails the request, so that all partitions are compared after a restart of the source.
         let connection = match self.connection.take() {
@@ -237,11 +244,11 @@ impl Fetcher {
             None => self.connect().await?,
         };
         let responses = if is_bounds {
-            bounds(&connection, requested).await?
+            list_bounds(&connection, requested).await?
         } else {
             self.fetch(&connection, requested, wait).await?
         };
-        if let Some(code) = self.misdirection.observe(Instant::now(), responses.iter().map(|(_, it)| it.error_code())) {
+        if let Some(code) = self.wrong_broker.observe(Instant::now(), responses.iter().map(|(_, it)| it.error_code())) {
             let cause = SourceError::Rejected { code }.to_string();
             return Err(ClientError::Connection { address: connection.address().to_owned(), cause });
         }
@@ -249,7 +256,8 @@ impl Fetcher {
         Ok(responses)
     }
 
-    /// After a rejected authentication, the next attempt uses a secret that may have been renewed.
+    /// Connects and verifies the broker's identity. If authentication fails, the credentials are reloaded for the next
+    /// attempt, because they may have been rotated.
     async fn connect(&mut self) -> Result<Connection, ClientError> {
         let (link, opened) = (&self.link, Connection::open(&self.broker.host, self.broker.port, &self.options).await);
         if opened.as_ref().is_err_and(|error| error.code().is_some()) {
@@ -267,13 +275,13 @@ impl Fetcher {
     async fn fetch(
         &self,
         connection: &Connection,
-        requested: &[Requested],
+        requested: &[RequestedPartition],
         wait: Duration,
-    ) -> Result<Vec<(Requested, Response)>, ClientError> {
+    ) -> Result<Vec<(RequestedPartition, Response)>, ClientError> {
         let has_ids = requested.iter().all(|it| !it.source_topic_id.is_zero());
         let version = connection.version_of::<FetchRequest>(FETCH_BY_ID - i16::from(!has_ids))?;
         let (max_bytes, sent) = (self.response_bytes(), self.link.now());
-        let partition = |it: &Requested| FetchPartition {
+        let partition = |it: &RequestedPartition| FetchPartition {
             partition: it.at.partition,
             current_leader_epoch: it.source_epoch,
             fetch_offset: if let CopyRequest::Fetch(offset) = it.request { offset } else { it.log.end },
@@ -310,7 +318,7 @@ impl Fetcher {
             );
         }
         // A throttled response has no partitions.
-        let response_to = |it: &Requested| {
+        let response_to = |it: &RequestedPartition| {
             Some((
                 it.clone(),
                 Response::Fetched(sent, received.remove(&key(&it.topic, it.source_topic_id, it.at.partition))?),
@@ -320,15 +328,18 @@ impl Fetcher {
     }
 }
 
-fn by_topic(requested: &[Requested]) -> impl Iterator<Item = &[Requested]> {
+fn by_topic(requested: &[RequestedPartition]) -> impl Iterator<Item = &[RequestedPartition]> {
     requested.chunk_by(|a, b| a.at.topic_id == b.at.topic_id)
 }
 
-async fn bounds(connection: &Connection, requested: &[Requested]) -> Result<Vec<(Requested, Response)>, ClientError> {
+async fn list_bounds(
+    connection: &Connection,
+    requested: &[RequestedPartition],
+) -> Result<Vec<(RequestedPartition, Response)>, ClientError> {
     let mut received = BTreeMap::new();
     let timestamps = [OffsetAt::Earliest, OffsetAt::Latest].map(|at| at.timestamp());
     for timestamp in timestamps {
-        let partition = |it: &Requested| ListOffsetsPartition {
+        let partition = |it: &RequestedPartition| ListOffsetsPartition {
             partition_index: it.at.partition,
             current_leader_epoch: it.source_epoch,
             timestamp,
@@ -347,7 +358,7 @@ async fn bounds(connection: &Connection, requested: &[Requested]) -> Result<Vec<
             );
         }
     }
-    let response_to = |it: &Requested| match timestamps
+    let response_to = |it: &RequestedPartition| match timestamps
         .map(|timestamp| received.get(&(it.topic.clone(), it.at.partition, timestamp)).copied())
     {
         [Some((0, start @ 0..)), Some((0, end))] if end >= start => Response::Bounds(start, end),
@@ -360,7 +371,7 @@ async fn bounds(connection: &Connection, requested: &[Requested]) -> Result<Vec<
 }
 
 /// Steps a partition's state machine and carries out its changes. May block on the disk.
-fn apply(link: &RunningLink, partition: &Requested, response: Response) {
+fn apply(link: &RunningLink, partition: &RequestedPartition, response: Response) {
     let event = match response {
         Response::Error(error) => Err(error),
         Response::Bounds(start, end) => last_batch(link, partition).map(|last| CopyEvent::Bounds { start, end, last }),
@@ -375,28 +386,28 @@ fn apply(link: &RunningLink, partition: &Requested, response: Response) {
             (Ok(()), MirrorChange::Append(batches)) => {
                 link.copied_bytes.add(batches.iter().map(|it| it.size_in_bytes() as u64).sum())
             }
-            // The state machine is about to get the metadata that the replica already has.
+            // The replica has newer metadata, which the state machine is about to receive.
             (Ok(()) | Err(AppendError::NotLeaderOrFollower), _) => {}
             (Err(error), _) => drop(step(link, partition, CopyEvent::Error(CopyError::Append(error)))),
         }
     }
 }
 
-fn step(link: &RunningLink, partition: &Requested, event: CopyEvent) -> Vec<MirrorChange> {
+fn step(link: &RunningLink, partition: &RequestedPartition, event: CopyEvent) -> Vec<MirrorChange> {
     let mut partitions = link.partitions.lock();
     let copy = partitions.get_mut(&partition.at).map(|led| &mut led.copy);
     let Some(copy) = copy.filter(|copy| copy.expects(partition.generation, &partition.log)) else { return Vec::new() };
     let changes = copy.step(link.now(), &partition.log, event);
     if let Some(failure) = copy.failure() {
-        let Requested { topic, at, log, .. } = partition;
+        let RequestedPartition { topic, at, log, .. } = partition;
         let (state, remedy) = (failure.name(), failure.explain(&link.name, topic));
         tracing::error!(link = %link.name, "copying {topic}-{} has stopped at offset {} ({state}): {remedy}", at.partition, log.end);
     }
     changes
 }
 
-/// `None` if the log has no batch with its last offset.
-fn last_batch(link: &RunningLink, partition: &Requested) -> Result<Option<BatchHeader>, CopyError> {
+/// The header of the local log's last batch. `None` if no batch contains the log's last offset.
+fn last_batch(link: &RunningLink, partition: &RequestedPartition) -> Result<Option<BatchHeader>, CopyError> {
     let log = &partition.log;
     if log.start == log.end {
         return Ok(None);
@@ -430,7 +441,7 @@ mod tests {
     fn only_a_connection_that_serves_nothing_for_a_while_is_replaced() {
         // One response per second: not the leader, unknown topic, not authorized, partly served.
         for (responses, expected) in [("nnnuuun", "..x..x."), ("nnsnnsnn", "........"), ("aaaa", "....")] {
-            let (mut misdirection, start) = (Misdirection::default(), Instant::now());
+            let (mut wrong_broker, start) = (WrongBrokerDetector::default(), Instant::now());
             let reconnects = responses.chars().zip(0..).map(|(response, second)| {
                 let errors = match response {
                     'n' => vec![Some(ErrorCode::NotLeaderOrFollower)],
@@ -438,7 +449,7 @@ mod tests {
                     'a' => vec![Some(ErrorCode::TopicAuthorizationFailed)],
                     _ => vec![Some(ErrorCode::NotLeaderOrFollower), None],
                 };
-                misdirection.observe(start + Duration::from_secs(second), errors).map_or('.', |_| 'x')
+                wrong_broker.observe(start + Duration::from_secs(second), errors).map_or('.', |_| 'x')
             });
             assert_eq!(String::from_iter(reconnects), expected, "{responses}");
         }

@@ -23,7 +23,8 @@ type GroupOffsets = BTreeMap<(Str, Uuid, i32), Offset>;
 
 #[derive(Default)]
 pub(crate) struct LateCommits {
-    /// The source's offsets that each group has reached here. An operator may reset the group afterwards.
+    /// The source offsets that each group has reached in this cluster. They are remembered because an operator may
+    /// reset the group afterwards.
     reached: GroupOffsets,
 }
 
@@ -33,7 +34,7 @@ fn is_unverified(round: &Round<'_>, topic_id: Uuid) -> bool {
         && round.image.mirrors.get(&TopicId(topic_id)).is_some_and(|it| it.state == LinkState::FailedOver)
 }
 
-/// The groups' offsets for promoted and cleanly failed-over topics, up to where copying ended.
+/// The groups' source offsets for promoted and cleanly failed-over topics, capped at the offset where copying ended.
 pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups: &[SourceGroup]) -> Vec<LinkedGroup> {
     let image = round.image;
     // Older brokers cannot compare such offsets.
@@ -52,7 +53,7 @@ pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups
         let mirror = image.mirrors.get(id).filter(|mirror| mirror.has_switched_cleanly())?;
         let end = mirror.ends.get(it.partition as usize)?.offset;
         let progress = it.progress.as_ref()?.within(0..end);
-        // These offsets are only compared, so the position can stand for the finished ranges.
+        // These offsets are only compared, so the position can replace the finished ranges.
         let offset = progress.position();
         let finished_bounds = progress.finished_bounds.map(|_| Vec::new());
         let (topic_id, mirror_epoch, partition) = (id.0, mirror.epoch, it.partition);
@@ -80,7 +81,8 @@ pub(crate) fn promoted_offsets(round: &Round<'_>, status: &DescribedLink, groups
 }
 
 impl LateCommits {
-    /// Returns the late commits to store. A stored one remains until its offset is compared again.
+    /// Compares the groups' offsets, and returns the late commits to store in the metadata. A stored late commit
+    /// remains until its offset is compared again.
     pub async fn check(
         &mut self,
         round: &Round<'_>,
@@ -89,7 +91,7 @@ impl LateCommits {
         copied: &mut CopiedGroups,
         notes: &mut Vec<LinkNote>,
     ) -> Vec<MovedGroupOffset> {
-        let (mut unchecked, mut late) = (stored(round, selection), GroupOffsets::new());
+        let (mut unchecked, mut late) = (stored_late_commits(round, selection), GroupOffsets::new());
         let (host, earlier) = (&round.running.host, std::mem::take(&mut self.reached));
         let mut by_coordinator = BTreeMap::<BrokerId, Vec<LinkedGroup>>::new();
         for mut group in groups {
@@ -125,11 +127,11 @@ impl LateCommits {
                     let kept: Vec<_> =
                         response.iter().flat_map(|it| &it.kept).filter(|it| it.group_id == *id).collect();
                     if let Some(first) = kept.first() {
-                        notes.push(problem(
+                        notes.push(group_ahead_note(
                             round,
                             id,
                             topic_names(round.image, &kept),
-                            &difference(round, group, first),
+                            &difference_message(round, group, first),
                         ));
                     }
                     let here = kept.iter().map(|it| ((it.topic_id, it.partition), it.offset)).collect_map();
@@ -154,7 +156,7 @@ fn encode(((group_id, topic_id, partition), offset): ((Str, Uuid, i32), Offset))
 }
 
 /// The late commits in the metadata that are still in scope.
-fn stored(round: &Round<'_>, selection: &Selection) -> GroupOffsets {
+fn stored_late_commits(round: &Round<'_>, selection: &Selection) -> GroupOffsets {
     let late = round.link.moved_offsets.iter().filter(|it| {
         it.is_late
             && selection.has_group(&it.group_id)
@@ -165,9 +167,9 @@ fn stored(round: &Round<'_>, selection: &Selection) -> GroupOffsets {
     late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect_map()
 }
 
-/// The notes for the late commits that the link has found earlier, which need no source.
+/// The notes for the late commits that are stored in the metadata. They are available without the source.
 pub(crate) fn known_late_commits(round: &Round<'_>, selection: &Selection) -> Vec<LinkNote> {
-    stored_notes(round, &stored(round, selection))
+    stored_notes(round, &stored_late_commits(round, selection))
 }
 
 fn stored_notes(round: &Round<'_>, late: &GroupOffsets) -> Vec<LinkNote> {
@@ -179,12 +181,12 @@ fn stored_notes(round: &Round<'_>, late: &GroupOffsets) -> Vec<LinkNote> {
              --group {id}`.",
             round.running.name
         );
-        Some(problem(round, id, vec![Str::copy_from(topic)], &message))
+        Some(group_ahead_note(round, id, vec![Str::copy_from(topic)], &message))
     });
     notes.collect()
 }
 
-fn difference(round: &Round<'_>, group: &LinkedGroup, kept: &KeptOffset) -> String {
+fn difference_message(round: &Round<'_>, group: &LinkedGroup, kept: &KeptOffset) -> String {
     let source = group.offsets.iter().find(|it| (it.topic_id, it.partition) == (kept.topic_id, kept.partition));
     let source = source.map_or(-1, |it| it.offset);
     let here = match kept.offset {
@@ -206,7 +208,7 @@ fn difference(round: &Round<'_>, group: &LinkedGroup, kept: &KeptOffset) -> Stri
     )
 }
 
-fn problem(round: &Round<'_>, group_id: &str, topics: Vec<Str>, message: &str) -> LinkNote {
+fn group_ahead_note(round: &Round<'_>, group_id: &str, topics: Vec<Str>, message: &str) -> LinkNote {
     // A failover of the whole link accepts that offsets are missing.
     let is_problem = !matches!(round.link.state, LinkState::FailingOver | LinkState::FailedOver);
     LinkNote { is_problem, topics, ..note(NoteKind::GroupAhead, group_id, message) }

@@ -1,5 +1,5 @@
-//! The two tasks with which a broker keeps track of the mirror partitions that it leads. They are
-//! separate, so that a failover never waits for the source cluster.
+//! The two tasks that manage the mirror partitions that a broker leads. The tasks are separate, so that a failover
+//! never waits for the source cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 const RECONNECT_BACKOFF: Duration = Duration::from_secs(1);
 const METADATA_MAX_AGE: Duration = Duration::from_secs(30);
 
-/// Applies this cluster's metadata, and aborts open transactions or truncates logs where it says so.
+/// Applies this cluster's metadata, and aborts open transactions or truncates logs when a mirror's state requires it.
 pub(crate) async fn follow_metadata(link: Arc<RunningLink>) {
     let mut images = link.host.images.clone();
     loop {
@@ -43,7 +43,7 @@ pub(crate) async fn follow_metadata(link: Arc<RunningLink>) {
     }
 }
 
-/// Returns the partitions whose logs have to change without the source.
+/// Updates the set of led partitions. Returns the partitions whose logs must change without a request to the source.
 fn apply(link: &RunningLink, image: &MetadataImage) -> Vec<TopicIdPartition> {
     let (now, me, mut changing) = (link.now().monotonic, Some(link.host.node_id), Vec::new());
     let mut partitions = link.partitions.lock();
@@ -106,9 +106,9 @@ fn change_log(link: &RunningLink, at: TopicIdPartition) {
 
 /// Looks up the leaders in the source cluster, and runs one fetcher for each of them.
 pub(crate) async fn follow_source(link: Arc<RunningLink>) {
-    let mut router = Router { link: link.clone(), source: None, tasks: JoinSet::new(), fetchers: Vec::new() };
+    let mut manager = FetcherManager { link: link.clone(), source: None, tasks: JoinSet::new(), fetchers: Vec::new() };
     loop {
-        match router.look_up().await {
+        match manager.look_up().await {
             Ok(is_complete) => {
                 sleep(RETRY_BACKOFF).await;
                 if is_complete {
@@ -117,14 +117,14 @@ pub(crate) async fn follow_source(link: Arc<RunningLink>) {
             }
             Err(error) => {
                 link.partitions.lock().values_mut().for_each(|led| led.copy.lookup_failed(&error));
-                router.stop_fetchers(|_| true);
+                manager.stop_fetchers(|_| true);
                 sleep(RECONNECT_BACKOFF).await;
             }
         }
     }
 }
 
-struct Router {
+struct FetcherManager {
     link: Arc<RunningLink>,
     /// Dropped after an error, so that the next attempt reads renewed certificates.
     source: Option<Source>,
@@ -132,8 +132,9 @@ struct Router {
     fetchers: Vec<(SourceBroker, AbortHandle)>,
 }
 
-impl Router {
-    /// Returns whether every partition has a leader.
+impl FetcherManager {
+    /// Looks up the source's leaders, and starts and stops fetchers to match. Returns whether every partition has a
+    /// leader.
     async fn look_up(&mut self) -> Result<bool, SourceError> {
         let (link, kept) = (self.link.clone(), self.source.take());
         let mut names: Vec<Str> = link
@@ -148,7 +149,7 @@ impl Router {
             self.stop_fetchers(|_| false);
             return Ok(true);
         }
-        let source = Source::of(&link, kept).await?;
+        let source = Source::reuse_or_connect(&link, kept).await?;
         let metadata = source.metadata(Some(names), false).await?;
         let is_complete = assign_leaders(&link, &metadata);
         let brokers: Vec<_> = metadata

@@ -1,8 +1,8 @@
 //! Commits the offsets of the source's groups in this cluster.
 //!
-//! The group coordinator compares every offset with the stored one in each round. An offset that a
-//! local consumer has advanced beyond the source's is kept, because the group may have moved here.
-//! For a share group, the offset that is compared is [`GroupProgress::position`].
+//! The group coordinator compares every offset with the stored one in each round. An offset that a local consumer has
+//! advanced beyond the source's is kept, because the group may have moved to this cluster. For a share group, the
+//! offset that is compared is [`GroupProgress::position`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,7 +29,8 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 /// A group that the source no longer lists is remembered for this long, because it may be created again.
 const LOST_GROUP_RETENTION: Duration = Duration::from_secs(24 * 3600);
 pub(crate) const GROUPS_PER_REQUEST: usize = 100;
-/// Bounds the link's record. The next link coordinator reports further moved groups as problems.
+/// Limits the size of the link's metadata record. The next link coordinator reports the moved groups that did not fit
+/// as problems.
 const MAX_MOVED_OFFSETS_BYTES: usize = 512 << 10;
 /// The encoded size of a moved offset, without its group ID.
 const MOVED_OFFSET_BYTES: usize = 40;
@@ -38,10 +39,10 @@ type PartitionKey = (Uuid, i32);
 
 #[derive(Default)]
 pub(crate) struct OffsetCopier {
-    /// Every group of the last round, and those that were lost recently.
+    /// Every group of the last round, and the groups that the source has recently stopped listing.
     groups: BTreeMap<Str, GroupCopy>,
-    /// Topics that have started to follow again. Their local offsets may refer to records that were set aside.
-    /// The value says whether the topic was promoted.
+    /// Topics that have started to follow the source again. Their local group offsets may refer to records that were
+    /// quarantined. The value says whether the topic was promoted.
     restarted: BTreeMap<TopicId, bool>,
     /// Whether the link has promoted a topic, so that applications are expected to run in this cluster.
     is_migrating: bool,
@@ -49,7 +50,7 @@ pub(crate) struct OffsetCopier {
 
 #[derive(Default)]
 struct GroupCopy {
-    /// The source's offsets when the group coordinator last decided about the group.
+    /// The source's offsets when the group coordinator last accepted or rejected the group's offsets.
     source: BTreeMap<PartitionKey, Offset>,
     /// The offsets that the link has stored.
     committed: BTreeMap<PartitionKey, Offset>,
@@ -59,8 +60,8 @@ struct GroupCopy {
     lost_at: Option<Instant>,
 }
 
-/// A group on its way to the group coordinator.
-struct Outgoing {
+/// A group's offsets, prepared for a request to the group coordinator.
+struct OutgoingGroup {
     group: LinkedGroup,
     /// The source's offsets before they were capped.
     source: BTreeMap<PartitionKey, (Offset, Evidence)>,
@@ -68,7 +69,7 @@ struct Outgoing {
     acknowledged: i64,
 }
 
-/// The groups' part of the account. Groups that do not follow have notes.
+/// The result of copying the groups, for the link's account. Groups that do not follow the source get notes instead.
 #[derive(Default)]
 pub(crate) struct CopiedGroups {
     /// Whether all offsets were copied, other than those of groups that run in this cluster.
@@ -79,11 +80,11 @@ pub(crate) struct CopiedGroups {
 }
 
 impl CopiedGroups {
-    /// Records that the group coordinator has not decided about a group.
+    /// Records that the group coordinator has not processed a group's offsets.
     pub fn fail(&mut self, id: &str, code: Result<ErrorCode, ClusterError>, notes: &mut Vec<LinkNote>) {
         self.is_complete = false;
         let why = match code {
-            // The round has raced with a failover or another change of state, and the next one decides.
+            // The round raced with a failover or another state change. The next round retries.
             Ok(ErrorCode::FencedLeaderEpoch) => {
                 let waiting = note(NoteKind::Waiting, "", "A topic's new state has not reached all brokers yet.");
                 if !notes.contains(&waiting) {
@@ -120,7 +121,7 @@ fn stored_moves(link: &Link) -> impl Iterator<Item = MovedGroupOffset> {
 }
 
 impl OffsetCopier {
-    /// Starts with the groups that earlier link coordinators have seen move.
+    /// Creates a copier that knows the moved groups that earlier link coordinators stored in the metadata.
     pub fn restore(link: &Link) -> OffsetCopier {
         let mut copier = OffsetCopier::default();
         for moved in stored_moves(link).filter(|it| !it.is_late) {
@@ -132,7 +133,8 @@ impl OffsetCopier {
         copier
     }
 
-    /// The `late` commits, and the offsets of all moved groups without a problem. `None` if the metadata is up to date.
+    /// The moved offsets to store: the `late` commits, and the offsets of all moved groups that have no problem. `None`
+    /// if the metadata is up to date.
     pub fn changed_moves(&self, link: &Link, late: Vec<MovedGroupOffset>) -> Option<Vec<MovedGroupOffset>> {
         let mut moved = late;
         for (id, group) in &self.groups {
@@ -159,7 +161,8 @@ impl OffsetCopier {
         (moved != Vec::from_iter(stored_moves(link))).then_some(moved)
     }
 
-    /// Called before every round, also before those that do not reach the source.
+    /// Updates the copier from the metadata. Call this before every round, including rounds that do not reach the
+    /// source.
     pub fn observe(&mut self, image: &MetadataImage, link: &Link) {
         self.restarted.retain(|id, _| image.mirrors.contains_key(id));
         // No round updates the standings of a promoted or deleted topic, so their problems would never end.
@@ -185,7 +188,7 @@ impl OffsetCopier {
     ) -> CopiedGroups {
         let (host, mut earlier) = (&round.running.host, std::mem::take(&mut self.groups));
         let mut copied = CopiedGroups { is_complete: has_all_groups(notes), ..CopiedGroups::default() };
-        let mut by_coordinator = BTreeMap::<BrokerId, Vec<Outgoing>>::new();
+        let mut by_coordinator = BTreeMap::<BrokerId, Vec<OutgoingGroup>>::new();
         let restarted = self.verified_restarts(round, status);
         // During a migration, an offset that only this cluster has may belong to a group that has moved.
         let rewound = if self.is_migrating { &[][..] } else { &restarted[..] };
@@ -198,7 +201,8 @@ impl OffsetCopier {
                     if has_members && !outgoing.source.is_empty() {
                         notes.push(note(NoteKind::ActiveGroup, &id, "The group has members in the source cluster. Offsets that they commit after a promotion are not copied."));
                     }
-                    // Any broker creates the offsets topic.
+                    // If the group has no coordinator yet, the request goes to this broker, because any broker can
+                    // create the offsets topic.
                     let coordinator = host.cluster.group_coordinator(&id).unwrap_or(host.node_id);
                     by_coordinator.entry(coordinator).or_default().push(outgoing);
                 }
@@ -226,7 +230,8 @@ impl OffsetCopier {
         copied
     }
 
-    /// Whether the next copy ends a drill, and removes the offsets that the source's groups have only here.
+    /// Whether the next `copy` ends a failover drill, and so removes the offsets that the source's groups have only in
+    /// this cluster.
     pub fn removes_offsets(&self, round: &Round<'_>, status: &DescribedLink) -> bool {
         !self.is_migrating && !self.verified_restarts(round, status).is_empty()
     }
@@ -250,7 +255,7 @@ impl OffsetCopier {
         mut group: LinkedGroup,
         offsets: Vec<SourceOffset>,
         acknowledged: i64,
-    ) -> Result<Outgoing, SourceError> {
+    ) -> Result<OutgoingGroup, SourceError> {
         let has_group_moved = last.standings.values().any(|it| *it == Standing::Moved);
         let mut source = BTreeMap::new();
         for SourceOffset { topic, partition, progress, metadata } in offsets {
@@ -295,15 +300,16 @@ impl OffsetCopier {
         }
         group.skips_unchanged =
             last.refreshed.is_some_and(|(at, epoch)| at.elapsed() < REFRESH_INTERVAL && epoch == newest_epoch(&group));
-        Ok(Outgoing { group, source, acknowledged })
+        Ok(OutgoingGroup { group, source, acknowledged })
     }
 
-    /// The groups lose the offsets for `rewound` topics that they do not have in the source.
+    /// Sends the groups' offsets to their coordinator. For `rewound` topics, the coordinator also removes the offsets
+    /// that the groups do not have in the source.
     async fn commit(
         &mut self,
         round: &Round<'_>,
         broker: BrokerId,
-        groups: &[Outgoing],
+        groups: &[OutgoingGroup],
         rewound: &[RewoundTopic],
         copied: &mut CopiedGroups,
         notes: &mut Vec<LinkNote>,
@@ -342,9 +348,9 @@ impl OffsetCopier {
     }
 }
 
-impl Outgoing {
-    /// Whether a share group has acknowledged enough records in the source to explain the offsets
-    /// here. The start offset that Kafka stores trails the acknowledgements.
+impl OutgoingGroup {
+    /// Whether a share group has acknowledged enough records in the source to explain its higher offsets in this
+    /// cluster. The start offset that Kafka stores lags behind the acknowledgements.
     fn has_acknowledged(&self, kept: &[&KeptOffset]) -> bool {
         let lead = |it: &&KeptOffset| Some((it.offset - self.source.get(&(it.topic_id, it.partition))?.0).max(0));
         self.group.is_share && kept.iter().map(lead).sum::<Option<i64>>().is_some_and(|it| it <= self.acknowledged)
@@ -383,8 +389,9 @@ impl GroupCopy {
         notes.push(LinkNote { topics: topic_names(round.image, ahead), ..note(NoteKind::GroupAhead, id, &message) });
     }
 
-    /// Unless the group `is_stored`, its members here have prevented all changes.
-    fn record_standings(&mut self, outgoing: &Outgoing, ahead: &[&KeptOffset], is_stored: bool) {
+    /// Records how each offset compares with the source's. `is_stored` is false if the group's members in this cluster
+    /// prevented all changes.
+    fn record_standings(&mut self, outgoing: &OutgoingGroup, ahead: &[&KeptOffset], is_stored: bool) {
         let ahead = BTreeSet::from_iter(ahead.iter().map(|it| (it.topic_id, it.partition)));
         for (key, (offset, evidence)) in &outgoing.source {
             self.source.insert(*key, *offset);

@@ -1,5 +1,5 @@
-//! A broker's part in a rewind: it reads the source for the controller's decision, and the link
-//! coordinator lowers the group offsets. The leaders truncate their logs in `leader`.
+//! The broker's side of a rewind. A broker reads the source for the controller's decision, and the link coordinator
+//! lowers the group offsets. The leaders truncate their logs in the `leader` module.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
     let (image, mut notes) = (host.image(), Vec::new());
     features::check_link_option(&image, "rewind").map_err(SettingsError::MetadataVersion)?;
-    // The controller has the error for an unknown link.
+    // The controller returns the error for an unknown link.
     let Some(link) = image.links.get(&*request.name) else { return Ok(notes) };
     let source = Source::connect(host, &request.name, &link.settings).await?;
     let mut mirrored: Vec<_> = image.mirrors_of(link.id).iter().map(|(topic, _)| Str::copy_from(&topic.name)).collect();
@@ -51,8 +51,8 @@ pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> 
     Ok(notes)
 }
 
-/// Removes the updates that would end a rewind while a group's offset is beyond the truncation. Such
-/// a group would skip the source's records.
+/// Lowers the group offsets of rewound topics. While a group's offset is still beyond the truncation point, removes the
+/// updates that would end the rewind, because the group would skip the source's records.
 pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, updates: &mut Vec<MirrorUpdate>) {
     let ends_rewind = |update: &MirrorUpdate| {
         let mirror = image.mirrors.get(&TopicId(update.topic_id));
@@ -62,7 +62,7 @@ pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, upd
     let rewound: Vec<_> = updates.iter().filter(|it| ends_rewind(it)).map(topic).collect();
     let waits = match rewound.is_empty() {
         true => Vec::new(),
-        false => ask_coordinators(&link.host, image, rewound).await.unwrap_or_else(|why| {
+        false => rewind_group_offsets(&link.host, image, rewound).await.unwrap_or_else(|why| {
             vec![note(NoteKind::Waiting, "", &format!("The group offsets cannot be rewound yet: {why}."))]
         }),
     };
@@ -70,8 +70,8 @@ pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, upd
     *link.rewind_notes.lock() = waits;
 }
 
-/// Returns a note for each group whose members keep it from being rewound.
-async fn ask_coordinators(
+/// Asks all group coordinators to lower the offsets. Returns a note for each group whose members prevent that.
+async fn rewind_group_offsets(
     host: &LinkHost,
     image: &MetadataImage,
     rewound: Vec<RewoundTopic>,

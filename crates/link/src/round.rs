@@ -1,4 +1,4 @@
-//! What the two tasks of the link coordinator share. Both start each round from the metadata.
+//! The code that the two tasks of the link coordinator share. Both tasks start each round from the metadata.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +17,10 @@ use crate::rules::progress::link_coordinator;
 use crate::running::RunningLink;
 use crate::status::{add_reports, describe_link};
 
-/// The time between rounds while a user waits for them.
+/// The interval between rounds while a user is waiting for a state change.
 const BUSY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The shortest time between rounds. It also lets the leaders apply a new state.
+/// The minimum time between rounds. It also gives the leaders time to apply a new state.
 const ROUND_BACKOFF: Duration = Duration::from_millis(50);
 
 /// The metadata on which one round is based.
@@ -46,8 +46,8 @@ impl<'a> Round<'a> {
         Some(Round { running, image, link, mirrors })
     }
 
-    /// Whether a topic without failures is in such a state.
-    pub fn has(&self, state: fn(LinkState) -> bool) -> bool {
+    /// Whether any read-only topic without failures is in a state that matches the predicate.
+    pub fn has_topic_in(&self, state: fn(LinkState) -> bool) -> bool {
         self.mirrors.iter().any(|(_, it)| state(it.state) && it.failures.is_empty())
     }
 
@@ -77,7 +77,12 @@ impl<'a> Round<'a> {
 }
 
 /// Waits for the next round, which starts early if links or their coordinator change, or if it is `requested`.
-pub(crate) async fn pause(running: &RunningLink, seen: &MetadataImage, is_busy: bool, requested: &Notify) {
+pub(crate) async fn wait_for_next_round(
+    running: &RunningLink,
+    seen: &MetadataImage,
+    is_busy: bool,
+    requested: &Notify,
+) {
     let (mut images, interval) = (running.host.images.clone(), running.host.sync_interval);
     let states = |image: &MetadataImage| Vec::from_iter(image.mirrors.values().map(|mirror| mirror.epoch));
     let before = (states(seen), link_coordinator(seen));

@@ -1,4 +1,4 @@
-//! What the tasks of a link share.
+//! The state that the tasks of a link share.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::source::CredentialSettings;
 
 /// Sends requests within this broker's own cluster, as a node.
 pub trait LocalCluster: Send + Sync {
-    /// Asks the active controller, and waits until this broker's metadata has the change.
+    /// Sends the request to the active controller, and waits until this broker's metadata has the change.
     fn alter(&self, request: AlterLinkRequest) -> BoxFuture<'_, Result<AlterLinkResponse, ClusterError>>;
 
     fn describe(
@@ -64,7 +64,7 @@ impl LinkHost {
 pub(crate) struct RunningLink {
     pub host: Arc<LinkHost>,
     pub name: Arc<str>,
-    /// Only the IDs and the settings are current.
+    /// The link's metadata when its tasks started. Only the IDs and the settings are still current.
     pub link: Arc<Link>,
     /// The partitions that this broker leads. Never lock a replica while holding this lock.
     pub partitions: Mutex<BTreeMap<TopicIdPartition, LedPartition>>,
@@ -76,7 +76,7 @@ pub(crate) struct RunningLink {
     pub sync: Mutex<Option<SyncStatus>>,
     /// Notified when a user waits for the link coordinator's next comparison with the source.
     pub needs_check: Notify,
-    /// What keeps the link coordinator from ending a rewind.
+    /// The reasons why the link coordinator cannot end a rewind yet.
     pub rewind_notes: Mutex<Vec<LinkNote>>,
     pub copied_bytes: Counter,
     /// When the rate limit allows the next fetch.
@@ -94,7 +94,7 @@ pub(crate) struct LedPartition {
 pub(crate) struct SyncStatus {
     /// The end of this broker's last complete round. `None` while there is nothing to copy.
     pub synced_at: Option<Instant>,
-    /// The start of the first round after that one.
+    /// The start of the first round after the last complete round.
     pub incomplete_since: Option<Instant>,
     /// The start of the last round that has ended, with or without an error.
     pub checked_at: Option<Instant>,
@@ -126,7 +126,7 @@ impl RunningLink {
     }
 }
 
-/// Runs work that may wait for a disk on another thread. Never completes if the broker is stopping.
+/// Runs `work`, which may block on disk I/O, on a blocking thread. Never completes if the broker is stopping.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let (sender, result) = tokio::sync::oneshot::channel();
     let work: Box<dyn FnOnce() + Send> = Box::new(move || drop(sender.send(work())));

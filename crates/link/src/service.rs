@@ -14,20 +14,20 @@ use tokio::task::JoinSet;
 
 use crate::error::{LinkError, SettingsError, SourceError};
 use crate::rules::note;
-use crate::rules::positions::{first_unexpired, may_start_late};
+use crate::rules::positions::{allows_start_position, first_unexpired};
 use crate::running::{LinkHost, RunningLink};
-use crate::source::{Source, is_used};
+use crate::source::{Source, is_used_property};
 use crate::status::{add_reports, describe_link, describe_topic};
 use crate::{coordinator, leader, rewind};
 
 /// How long `create`, `update` and `rewind` wait for the source cluster.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// How long `delete` waits for a comparison with the source, and how often it looks.
+/// How long `delete` waits for a comparison with the source, and how often it polls for the result.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(20);
 const ACCOUNT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A broker's part in all cluster links. Cheap to clone.
+/// Runs a broker's tasks for all cluster links, and serves its link requests. Cheap to clone.
 #[derive(Clone)]
 pub struct LinkService {
     host: Arc<LinkHost>,
@@ -71,7 +71,7 @@ impl LinkService {
         *self.running.lock() = links.iter().map(|(running, _)| running.clone()).collect();
     }
 
-    fn described(&self, image: &MetadataImage, name: Option<&str>) -> Vec<DescribedLink> {
+    fn describe_locally(&self, image: &MetadataImage, name: Option<&str>) -> Vec<DescribedLink> {
         let running = self.running.lock().clone();
         let links = image.links.iter().filter(|(other, _)| name.is_none_or(|name| name == &***other));
         links
@@ -84,13 +84,13 @@ impl LinkService {
     /// All links and their topics, with only the partitions that this broker leads. A link names its
     /// coordinator only if that is this broker.
     pub fn local(&self) -> Vec<DescribedLink> {
-        let mut links = self.led(None);
+        let mut links = self.describe_led(None);
         links.iter_mut().filter(|link| link.coordinator != self.host.node_id.0).for_each(|link| link.coordinator = -1);
         links
     }
 
-    fn led(&self, name: Option<&str>) -> Vec<DescribedLink> {
-        let mut links = self.described(&self.host.image(), name);
+    fn describe_led(&self, name: Option<&str>) -> Vec<DescribedLink> {
+        let mut links = self.describe_locally(&self.host.image(), name);
         for topic in links.iter_mut().flat_map(|link| &mut link.topics) {
             topic.partitions.retain(|partition| partition.leader == self.host.node_id.0);
         }
@@ -100,7 +100,7 @@ impl LinkService {
     /// The named link or all links, with the reports of all brokers.
     async fn describe(&self, name: Option<&str>, starts_check: bool) -> Vec<DescribedLink> {
         let image = self.host.image();
-        let mut links = self.described(&image, name);
+        let mut links = self.describe_locally(&image, name);
         add_reports(&self.host, &image, &mut links, starts_check).await;
         links
     }
@@ -111,7 +111,7 @@ impl LinkService {
         }
     }
 
-    /// The link after a new comparison with its source, or as it is if that takes too long.
+    /// Describes the link after a new comparison with its source, or in its current state if the comparison times out.
     pub fn checked<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Option<DescribedLink>> {
         Box::pin(async move {
             let started = tokio::time::Instant::now();
@@ -127,15 +127,18 @@ impl LinkService {
         })
     }
 
-    /// The links for a DescribeLinks request. A link without a name has the topics of deleted links.
+    /// The links for a DescribeLinks request. The topics of deleted links are returned in a link without a name.
     pub fn respond<'a>(&'a self, request: &'a DescribeLinksRequest) -> BoxFuture<'a, Vec<DescribedLink>> {
         Box::pin(async move {
             let (name, image) = (request.name.as_deref(), self.host.image());
             if request.starts_check {
                 self.start_check(name);
             }
-            let mut links =
-                if request.is_local { self.led(name) } else { self.describe(name, request.starts_check).await };
+            let mut links = if request.is_local {
+                self.describe_led(name)
+            } else {
+                self.describe(name, request.starts_check).await
+            };
             if request.includes_deleted {
                 let orphans = image
                     .mirrors
@@ -174,11 +177,11 @@ impl LinkService {
         })
     }
 
-    /// Tries new credentials with the link's stored address and scope.
+    /// Tests new credentials against the link's stored address and scope.
     async fn check_credentials(&self, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
         let image = self.host.image();
         request.sync = LinkSync::default();
-        // The controller has the error for an unknown link.
+        // The controller returns the error for an unknown link.
         let Some(link) = image.links.get(&*request.name) else { return Ok(Vec::new()) };
         let settings = LinkSettings { properties: keep_used_properties(request), ..link.settings.clone() };
         let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
@@ -218,7 +221,7 @@ impl LinkService {
         if let start_at @ (-1 | 1..) = request.start_at_ms {
             features::check_link_option(&image, "a start position").map_err(SettingsError::MetadataVersion)?;
             let new = survey.topics.values_mut().filter(|it| !image.topic_ids.contains_key(&*it.name));
-            let mut late: Vec<_> = new.filter(|it| may_start_late(it)).collect();
+            let mut late: Vec<_> = new.filter(|it| allows_start_position(it)).collect();
             source.add_logs(&mut late, &|_| OffsetAt::from_timestamp(start_at)).await?;
         }
         let groups = source.groups(false, &mut notes).await?;
@@ -237,8 +240,8 @@ impl LinkService {
     }
 }
 
-/// Removes the properties without effect from the request, and returns the others.
+/// Removes the properties that have no effect from the request, and returns the remaining ones.
 fn keep_used_properties(request: &mut AlterLinkRequest) -> SourceProperties {
-    request.properties.retain(|property| is_used(&property.key));
+    request.properties.retain(|property| is_used_property(&property.key));
     SourceProperties(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect_map())
 }

@@ -13,7 +13,7 @@ use crate::rules::note;
 use crate::rules::progress::link_coordinator;
 use crate::running::{LinkHost, RunningLink};
 
-/// A link with all its partitions. Those that other brokers lead are `unavailable`.
+/// Describes a link with all its partitions. Partitions that other brokers lead are `unavailable`.
 pub(crate) fn describe_link(
     image: &MetadataImage,
     name: &str,
@@ -103,7 +103,8 @@ pub(crate) fn describe_topic(topic: &TopicImage, mirror: &Mirror, running: Optio
     }
 }
 
-/// Reports nothing from another mirror epoch, because the link coordinator acts on the report.
+/// Fills in the state of a partition that this broker leads, and returns its failure. State from another mirror epoch
+/// is not reported, because the link coordinator acts on the report.
 fn describe_copy(
     link: &RunningLink,
     at: TopicIdPartition,
@@ -155,7 +156,7 @@ pub(crate) async fn add_reports(
                 Err(error) if link.coordinator == broker.0 => {
                     link.sync_error = Some(format!("the link coordinator does not respond: {error}").into())
                 }
-                // Its partitions stay unavailable.
+                // The broker's partitions stay `unavailable`.
                 Err(_) => {}
             }
         }
@@ -173,7 +174,7 @@ fn merge(link: &mut DescribedLink, broker: i32, report: &DescribedLink) {
     for reported in &report.topics {
         let Ok(position) = link.topics.binary_search_by(|it| it.name.cmp(&reported.name)) else { continue };
         let topic = &mut link.topics[position];
-        // Users start their producers when they see a writable topic, so every broker has to know by then.
+        // A topic is reported as writable only once every broker knows it, because users then start their producers.
         if is_writable(&topic.state) && reported.mirror_epoch < topic.mirror_epoch {
             (topic.state, link.state) = (reported.state.clone(), report.state.clone());
         }

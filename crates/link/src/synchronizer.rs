@@ -10,11 +10,11 @@ use raftsman_types::TopicId;
 
 use crate::deleted_records::report_deleted_records;
 use crate::error::LinkError;
-use crate::group_settings::{SettingsCopier, reads_of};
+use crate::group_settings::{SettingsCopier, consumed_topics};
 use crate::late_commits::{LateCommits, promoted_offsets};
 use crate::offsets::{CopiedGroups, OffsetCopier};
 use crate::round::Round;
-use crate::rules::account::{Account, Survey, excuse_own_topics, may_be_own_topic};
+use crate::rules::account::{Account, Survey, exclude_own_topics, may_be_own_topic};
 use crate::rules::progress::{advanced, are_ready, unchanged};
 use crate::rules::promotion::Promotions;
 use crate::rules::topics::is_aligned;
@@ -25,7 +25,7 @@ use crate::source::Source;
 pub(crate) struct Synced {
     pub notes: Vec<LinkNote>,
     pub following_groups: Vec<Str>,
-    /// What the round should have copied, but could not.
+    /// What the round failed to copy.
     pub omitted: Option<&'static str>,
 }
 
@@ -36,7 +36,8 @@ pub(crate) struct Synchronizer {
     pub offsets: OffsetCopier,
     group_settings: SettingsCopier,
     late_commits: LateCommits,
-    /// The topic IDs of the previous survey. One source broker with old metadata must not fail a topic.
+    /// The topic IDs of the previous survey. A change must appear in two surveys, so that one source broker with stale
+    /// metadata cannot fail a topic.
     topic_ids: BTreeMap<Str, Option<TopicId>>,
 }
 
@@ -50,15 +51,15 @@ impl Synchronizer {
         self.topic_ids.clear();
     }
 
-    /// The order matters for a promotion: the leaders have stopped before the source's partition
-    /// counts and group offsets are read, and the source has not grown afterwards.
+    /// Runs one round. The order of the steps matters for a promotion: the leaders must have stopped before the
+    /// source's partition counts and group offsets are read, and the source must not have grown afterwards.
     pub async fn run(&mut self, round: &Round<'_>) -> Result<Synced, LinkError> {
-        let source = Source::of(round.running, self.source.take()).await?;
+        let source = Source::reuse_or_connect(round.running, self.source.take()).await?;
         let (mut status, mut notes) = (round.status().await, Vec::new());
         let account = Account::of(round.image, &round.running.name, round.link, &source.selection);
         let survey = source.survey(&account.names(), &mut notes).await?;
         let mut sync = self.changes(round, &account, &survey, &status, &mut notes);
-        if round.link.state.copies() || round.has(LinkState::is_promoting) {
+        if round.link.state.copies() || round.has_topic_in(LinkState::is_promoting) {
             source.add_access(&round.link.settings, &mut sync, &mut notes).await?;
         }
         notes.extend(round.send(sync).await?);
@@ -66,7 +67,7 @@ impl Synchronizer {
         let latest = round.running.host.image();
         account.complete(&latest, &survey, &ends, &mut notes);
         if notes.iter().any(may_be_own_topic) {
-            excuse_own_topics(&latest, &source.links().await?, &mut notes);
+            exclude_own_topics(&latest, &source.links().await?, &mut notes);
         }
         if features::has_link_accounts(&latest) {
             let grown_topics = account.new_growth(&survey, &ends, &notes);
@@ -82,7 +83,7 @@ impl Synchronizer {
                 .is_some_and(|(mirror, id)| mirror.has_source(id))
         });
         let groups = self.copy_groups(round, &source, &survey, &status, &mut notes).await?;
-        if round.link.state == LinkState::Promoting || round.has(LinkState::is_promoting) {
+        if round.link.state == LinkState::Promoting || round.has_topic_in(LinkState::is_promoting) {
             let promotions = Promotions {
                 image: round.image,
                 link: round.link,
@@ -111,12 +112,12 @@ impl Synchronizer {
         if !round.image.mirrors.values().any(|it| it.link_id == round.link.id && has_offsets(it)) {
             return Ok(CopiedGroups { is_complete: true, ..CopiedGroups::default() });
         }
-        let mut groups = source.groups(round.has(|state| state == LinkState::Sealing), notes).await?;
+        let mut groups = source.groups(round.has_topic_in(|state| state == LinkState::Sealing), notes).await?;
         if survey.has_offline_groups {
             notes.push(note(NoteKind::Unreachable, "__consumer_offsets", "A source partition has no leader."));
         }
         let promoted = promoted_offsets(round, status, &groups);
-        let reads = reads_of(round, &groups);
+        let reads = consumed_topics(round, &groups);
         if self.offsets.removes_offsets(round, status) && has_all_groups(notes) {
             let redrives = source.missing_redrive_groups(&groups).await?;
             groups.extend(redrives);
@@ -157,14 +158,14 @@ impl Synchronizer {
             }
         }
         if round.link.state.copies() {
-            // The controller has the note for a name that is taken.
+            // The controller returns the note for a topic name that is already taken.
             sync.topics.extend(account.unmirrored(survey).cloned());
         }
         sync
     }
 }
 
-/// Sets the failure of a whole topic, or clears it if the source topic is back.
+/// Sets the failure of a whole topic, or clears the failure if the source topic exists again.
 fn topic_failure(topic_id: TopicId, mirror: &Mirror, source_id: Option<TopicId>) -> Option<MirrorUpdate> {
     let present = mirror.failures.get(&Mirror::ALL_PARTITIONS).copied();
     let failure = match source_id {

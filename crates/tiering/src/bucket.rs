@@ -7,18 +7,18 @@ use raftsman_types::{TopicId, TopicIdPartition};
 
 pub type BucketFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, BucketError>> + Send + 'a>>;
 
-/// An object store. Keys are paths with `/` between their parts, and objects never change.
+/// An object store. Keys are paths separated by `/`, and objects are immutable.
 ///
-/// Every request ends within a deadline. A write that failed may still take effect later.
+/// Every request completes within a deadline. A failed write may still take effect later.
 pub trait Bucket: Debug + Send + Sync + 'static {
-    /// Stores an object that consists of these parts. It is durable when this completes, and no
-    /// reader ever sees a part of it.
+    /// Stores the concatenation of `parts` as one object. The object is durable when the future completes, and readers
+    /// never see a partial object.
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()>;
 
     /// Reads an object, or a range that lies within it.
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BucketFuture<'a, Bytes>;
 
-    /// Deletes objects. One that does not exist is no error.
+    /// Deletes objects. A missing object is not an error.
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()>;
 
     /// The keys of all objects under an object prefix, at any depth, in any order. `prefix` has no
@@ -32,20 +32,20 @@ pub enum BucketError {
     NotFound(String),
     #[error("the object {key} in the bucket is corrupt: {reason}")]
     Corrupt { key: String, reason: String },
-    /// The text says which request failed and why. It has no credentials.
+    /// The message says which request failed and why. It contains no credentials.
     #[error("{0}")]
     Failed(String),
 }
 
 impl BucketError {
-    /// Whether the store has responded, and the object is corrupt or missing.
+    /// Whether the store responded that the object is missing, or returned a corrupt object.
     pub fn is_corruption(&self) -> bool {
         !matches!(self, BucketError::Failed(_))
     }
 }
 
-/// The object prefix of a partition's objects. Manifests name objects relative to it, so a copy of the
-/// prefix is a copy of the log.
+/// The key prefix of a partition's objects. Manifests name objects relative to the prefix, so copying all objects under
+/// the prefix copies the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObjectPrefix(String);
 
@@ -54,7 +54,7 @@ impl ObjectPrefix {
         ObjectPrefix(format!("{}/{}", ObjectPrefix::path_of_topic(cluster_id, at.topic_id), at.partition))
     }
 
-    /// The path above the object prefixes of a topic's partitions.
+    /// The parent path of the object prefixes of a topic's partitions.
     pub fn path_of_topic(cluster_id: &str, topic_id: TopicId) -> String {
         format!("{cluster_id}/{topic_id}")
     }

@@ -1,5 +1,5 @@
-//! Manifests and indexes as objects: four bytes that name the format, a CRC-32C of the rest, and a
-//! protobuf message. Field numbers are never reused, because buckets have them.
+//! The encoding of manifests and indexes: a four-byte format identifier, a CRC-32C of the rest, and a protobuf message.
+//! Field numbers are never reused, because they are stored in object storage.
 
 use bytes::Bytes;
 use prost::Message;
@@ -10,7 +10,8 @@ pub(crate) fn encode(format: [u8; 4], message: &impl Message) -> Bytes {
     [&format[..], &crc32c(&body).to_be_bytes(), &body].concat().into()
 }
 
-/// Undoes one flipped bit. The last byte of the format is left alone, because it may name a later version.
+/// Corrects one flipped bit. The last byte of the format identifier is never changed, because it may identify a later
+/// version.
 pub(crate) fn correct(format: [u8; 4], bytes: &[u8]) -> Option<Bytes> {
     let mut corrected = [&format[..3], bytes.get(3..)?].concat();
     let checked = corrected.get_mut(format.len()..)?;

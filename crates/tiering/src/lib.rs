@@ -1,9 +1,9 @@
 //! A partition's records in object storage (KIP-405), for tiered storage and for backups.
 //!
-//! The bucket has immutable objects: *pieces* of the log, and *manifests* that list them. The
-//! cluster's metadata names each partition's current manifest (`RemoteLog`). Only the partition's
-//! leader changes that name, through the controller, and that is the only fencing: an object that
-//! no committed manifest lists is ignored.
+//! Object storage holds immutable objects: *pieces* of the log, and *manifests* that list them. The cluster's metadata
+//! names each partition's current manifest (`RemoteLog`). Only the partition's leader changes that name, through the
+//! controller. No other fencing is needed, because an object that no committed manifest lists is ignored. An object
+//! that a new manifest drops is *retired*, and is deleted after a delay.
 //!
 //! The crate has no runtime, clock or socket. Its futures wait only for a [`Bucket`] and a
 //! [`Leader`], so a simulation decides when each step ends and whether it fails.

@@ -7,7 +7,7 @@ use crate::policy::Span;
 
 const FORMAT: [u8; 4] = *b"RSM1";
 
-/// The pieces in one page. A manifest has at most about three times as many besides its pages.
+/// The number of pieces in a page. A manifest lists at most about three times as many pieces outside its pages.
 pub(crate) const PAGE_PIECES: usize = 128;
 
 /// The objects of one partition. A *page* has the same format, with only pieces or only retired objects.
@@ -18,7 +18,7 @@ pub struct Manifest {
     pub(crate) pieces: Vec<Piece>,
     #[prost(message, repeated, tag = "2")]
     pub(crate) epochs: Vec<EpochStart>,
-    /// What earlier manifests listed and may not be deleted yet.
+    /// The objects that earlier manifests listed and that may not have been deleted yet.
     #[prost(message, repeated, tag = "3")]
     pub(crate) retired: Vec<Retired>,
     /// The log start offset when the manifest was written.
@@ -27,10 +27,10 @@ pub struct Manifest {
     /// The version of the tiered remote log that the manifest was written for; 0 for a backup.
     #[prost(uint64, tag = "5")]
     pub(crate) tiered_version: u64,
-    /// How far the log was compacted when it was last copied as a whole.
+    /// The offset up to which the log was compacted when it was last copied in full.
     #[prost(int64, tag = "6")]
     pub(crate) compacted_upto: Offset,
-    /// Whether the topic has had the cleanup policy `compact` since then.
+    /// Whether the topic has had the cleanup policy `compact` since the last full copy.
     #[prost(bool, tag = "7")]
     pub(crate) was_compactable: bool,
     /// The first offsets of the pieces and pages that are known to be corrupt.
@@ -43,7 +43,7 @@ pub struct Manifest {
 pub struct Piece {
     #[prost(string, tag = "1")]
     pub name: String,
-    /// Its first batch may begin below this offset.
+    /// The first offset of the range. The first batch may begin below this offset.
     #[prost(int64, tag = "2")]
     pub start: Offset,
     #[prost(int64, tag = "3")]
@@ -53,7 +53,8 @@ pub struct Piece {
     /// -1 if no record has a timestamp.
     #[prost(sint64, tag = "5")]
     pub max_timestamp: i64,
-    /// The time that retention counts from: `max_timestamp`, or when the piece was copied.
+    /// The time from which retention is measured: `max_timestamp`, or the time of the copy if no record has a
+    /// timestamp.
     #[prost(int64, tag = "6")]
     pub(crate) newest_ms: i64,
     #[prost(bool, tag = "7")]
@@ -73,13 +74,13 @@ pub(crate) struct Retired {
     /// The name of an object, with its suffix.
     #[prost(string, tag = "1")]
     pub object: String,
-    /// Whether the object is a page, and all that it lists is retired with it.
+    /// Whether the object is a page whose listed objects are retired with it.
     #[prost(bool, tag = "2")]
     pub with_contents: bool,
     #[prost(int64, tag = "3")]
     pub at_ms: i64,
-    /// A metadata version from which on the object is unused. 0 in the manifest that retires it,
-    /// because that is written before its commit.
+    /// A metadata version since which the object is unused. The value is 0 in the manifest that retires the object,
+    /// because that manifest is written before its commit.
     #[prost(uint64, tag = "4")]
     pub unused_since: u64,
 }
@@ -116,14 +117,14 @@ pub(crate) fn manifest_object(name: &str) -> String {
     format!("{name}.manifest")
 }
 
-/// A name for a new object. `unique` differs from all others of this leader epoch.
+/// A name for a new object. `unique` must be unique within the leader epoch.
 pub(crate) fn new_name(offset: Offset, epoch: LeaderEpoch, unique: &str) -> String {
     format!("{offset:020}-{epoch}-{unique}")
 }
 
-/// The epoch of the leader that wrote an object. `None` for a name that no leader gives.
-pub(crate) fn epoch_in(object: &str) -> Option<LeaderEpoch> {
-    let (offset, rest) = object.split_once('-').filter(|_| is_name(object))?;
+/// The epoch of the leader that wrote an object. `None` if the name is not in the format that leaders use.
+pub(crate) fn epoch_in_name(object: &str) -> Option<LeaderEpoch> {
+    let (offset, rest) = object.split_once('-').filter(|_| is_valid_name(object))?;
     offset.parse::<Offset>().ok()?;
     rest.split_once('-')?.0.parse().ok().map(LeaderEpoch)
 }
@@ -135,12 +136,12 @@ pub(crate) fn lacks_writer_id(object: &str) -> bool {
 }
 
 /// The first offset of a piece, or the end offset of a manifest.
-pub(crate) fn offset_in(object: &str) -> Option<Offset> {
+pub(crate) fn offset_in_name(object: &str) -> Option<Offset> {
     object.split_once('-')?.0.parse().ok()
 }
 
-/// A name cannot lead out of its object prefix.
-fn is_name(name: &str) -> bool {
+/// Whether a name is well-formed. A valid name cannot refer to a key outside its object prefix.
+fn is_valid_name(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_digit())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.'))
 }
@@ -151,17 +152,17 @@ impl Manifest {
     }
 
     /// # Errors
-    /// Why the bytes are no manifest.
+    /// The reason why the bytes are not a valid manifest.
     pub fn decode(bytes: &[u8]) -> Result<Manifest, String> {
         let manifest: Manifest = encoding::decode(FORMAT, bytes)?;
-        let is_sane = |piece: &Piece| is_name(&piece.name) && (0..piece.end).contains(&piece.start);
+        let is_sane = |piece: &Piece| is_valid_name(&piece.name) && (0..piece.end).contains(&piece.start);
         let is_valid = manifest.pieces.iter().all(is_sane)
             && manifest.pieces.is_sorted_by(|first, second| first.end <= second.start)
-            && manifest.retired.iter().all(|retired| is_name(&retired.object));
+            && manifest.retired.iter().all(|retired| is_valid_name(&retired.object));
         if is_valid { Ok(manifest) } else { Err("it lists impossible names or offsets".to_owned()) }
     }
 
-    /// The original of an encoded manifest with one flipped bit.
+    /// Restores an encoded manifest that has one flipped bit. `None` if the bytes are intact or cannot be corrected.
     pub(crate) fn correct(bytes: &[u8]) -> Option<Bytes> {
         encoding::correct(FORMAT, bytes)
             .filter(|corrected| corrected[..] != *bytes && Manifest::decode(corrected).is_ok())
@@ -175,7 +176,7 @@ impl Manifest {
         self.pieces.iter().map(|piece| piece.newest_ms).max().unwrap_or(-1)
     }
 
-    /// `log`, with this manifest under the given name.
+    /// Returns `log`, updated to describe this manifest and to refer to it as `name`.
     pub(crate) fn summary(&self, name: &str, log: RemoteLog) -> RemoteLog {
         let last_epoch = self.epochs.last().map_or(LeaderEpoch::NONE, |last| LeaderEpoch(last.epoch));
         RemoteLog {
@@ -187,7 +188,7 @@ impl Manifest {
         }
     }
 
-    /// The pieces and pages with offsets from this one on.
+    /// The pieces and pages that end after `offset`.
     pub(crate) fn pieces_from(&self, offset: Offset) -> &[Piece] {
         &self.pieces[self.pieces.partition_point(|piece| piece.end <= offset)..]
     }
@@ -221,21 +222,21 @@ impl Manifest {
         }
     }
 
-    /// Retires a manifest or a page, but not what it lists.
+    /// Retires a manifest or a page, but not the objects that it lists.
     pub(crate) fn retire_manifest(&mut self, name: &str, now: WallTime) {
         self.retired.push(Retired::new(manifest_object(name), false, now));
     }
 
-    /// Replaces an entry, which is this page, by its pieces.
-    pub(crate) fn unfold(&mut self, position: usize, page: Manifest, now: WallTime) {
+    /// Replaces the entry at `position`, which refers to `page`, with the page's pieces, and retires the page.
+    pub(crate) fn inline_page(&mut self, position: usize, page: Manifest, now: WallTime) {
         let name = self.pieces[position].name.clone();
         self.pieces.splice(position..=position, page.pieces);
         self.retire_manifest(&name, now);
     }
 
-    /// Moves the older half of the newest pieces to a new page, if they are too many. The first
-    /// piece stays, because retention looks at it. Returns the page and its name.
-    pub(crate) fn fold(&mut self, name_at: impl FnOnce(Offset) -> String) -> Option<(String, Manifest)> {
+    /// If too many pieces follow the last page, moves the oldest [`PAGE_PIECES`] of them to a new page. The manifest's
+    /// first piece is never moved, because retention checks it. Returns the name and the page.
+    pub(crate) fn split_off_page(&mut self, name_at: impl FnOnce(Offset) -> String) -> Option<(String, Manifest)> {
         let first = self.pieces.iter().rposition(|piece| piece.is_page).unwrap_or(0) + 1;
         if self.pieces.len() < first + 2 * PAGE_PIECES {
             return None;
@@ -249,9 +250,9 @@ impl Manifest {
         Some((name, page))
     }
 
-    /// Moves the retired objects to a page of their own, if they are too many. Otherwise each of the
-    /// manifests that are kept for the delay would list all the others.
-    pub(crate) fn fold_retired(&mut self, name: impl FnOnce() -> String) -> Option<(String, Manifest)> {
+    /// If there are too many retired objects, moves them to a separate page. Otherwise each manifest that is kept for
+    /// the deletion delay would list all the others.
+    pub(crate) fn split_off_retired_page(&mut self, name: impl FnOnce() -> String) -> Option<(String, Manifest)> {
         if self.retired.iter().filter(|retired| !retired.with_contents).count() < PAGE_PIECES {
             return None;
         }

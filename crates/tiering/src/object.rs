@@ -3,11 +3,11 @@ use std::sync::Arc;
 use raftsman_metadata::RemoteLog;
 use raftsman_types::Offset;
 
-use crate::manifest::{Manifest, Piece, Retired, manifest_object, offset_in};
+use crate::manifest::{Manifest, Piece, Retired, manifest_object, offset_in_name};
 use crate::piece::{Aborted, Block, BlockEntry, PieceIndex};
 use crate::{Bucket, BucketError, ObjectPrefix};
 
-/// Something that a reader needs from a partition's object prefix.
+/// Identifies a manifest, page, index or block under a partition's object prefix.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
     object: String,
@@ -21,7 +21,7 @@ enum Part {
     Block(BlockEntry),
 }
 
-/// What is at an [`Address`], decoded and checked.
+/// The decoded and verified content at an [`Address`].
 #[derive(Debug, Clone)]
 pub enum Object {
     Manifest(Arc<Manifest>),
@@ -45,7 +45,7 @@ impl Address {
     /// The first offset of the piece or page; 0 for the manifest of `log`.
     pub fn first_offset(&self, log: &RemoteLog) -> Offset {
         let is_manifest = log.manifest.as_deref().is_some_and(|name| self.object == manifest_object(name));
-        offset_in(&self.object).filter(|_| !is_manifest).unwrap_or(0)
+        offset_in_name(&self.object).filter(|_| !is_manifest).unwrap_or(0)
     }
 
     /// The size of a block. `None` for manifests and indexes, which are small.
@@ -54,13 +54,13 @@ impl Address {
     }
 
     /// # Errors
-    /// The bucket's, or `Corrupt`.
+    /// The request failed, or the object is missing or corrupt.
     pub async fn load(&self, bucket: &dyn Bucket, prefix: &ObjectPrefix) -> Result<Object, BucketError> {
         let key = prefix.key(&self.object);
         Ok(match &self.part {
             Part::Manifest => {
                 let manifest = load_manifest(bucket, key).await?;
-                // Readers have no use for it.
+                // Readers do not need the list of retired objects.
                 let retired = Vec::<Retired>::new();
                 Object::Manifest(Arc::new(Manifest { retired, ..manifest }))
             }
@@ -74,7 +74,7 @@ impl Address {
 }
 
 impl Object {
-    /// About how many bytes of memory it takes.
+    /// The approximate memory usage in bytes.
     pub fn memory(&self) -> usize {
         match self {
             Object::Manifest(manifest) => {

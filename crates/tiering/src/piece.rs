@@ -1,6 +1,6 @@
-//! A piece's two objects. `NAME.log` has Kafka's batches. `NAME.meta` divides them into *blocks*,
-//! which are read whole, and has every aborted transaction with records in the piece, wherever its
-//! marker is. So a `read_committed` consumer never needs a second piece.
+//! The two objects of a piece. `NAME.log` contains Kafka record batches. `NAME.meta`, the index, divides the batches
+//! into *blocks*, which are read whole. The index also lists every aborted transaction with records in the piece,
+//! wherever its marker is, so a `read_committed` fetch never needs a second piece.
 
 use std::ops::Range;
 
@@ -13,8 +13,8 @@ use crate::manifest::{EpochStart, Piece};
 
 const FORMAT: [u8; 4] = *b"RSI1";
 
-/// A block is larger only if it is a single batch.
-const BLOCK_BYTES: u64 = 4 << 20;
+/// A block exceeds this size only if it consists of a single batch.
+const MAX_BLOCK_BYTES: u64 = 4 << 20;
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct PieceIndex {
@@ -31,12 +31,12 @@ pub(crate) struct BlockEntry {
     pub position: u64,
     #[prost(uint32, tag = "2")]
     pub bytes: u32,
-    /// The offset after its last batch.
+    /// The offset after the block's last batch.
     #[prost(int64, tag = "3")]
     pub end: Offset,
     #[prost(sint64, tag = "4")]
     pub max_timestamp: i64,
-    /// A CRC-32C of its batches' offsets and leader epochs, which their own checksums leave out.
+    /// A CRC-32C of the batches' base offsets and leader epochs, which the batch checksums do not cover.
     #[prost(fixed32, tag = "5")]
     pub offsets_crc: u32,
 }
@@ -48,7 +48,7 @@ pub struct Aborted {
     pub producer_id: i64,
     #[prost(int64, tag = "2")]
     pub first_offset: Offset,
-    /// The offset of its marker.
+    /// The offset of the abort marker.
     #[prost(int64, tag = "3")]
     pub last_offset: Offset,
 }
@@ -79,8 +79,8 @@ impl BlockEntry {
     }
 }
 
-/// What a manifest and an index say about some batches.
-pub(crate) struct Description {
+/// The manifest entries and the index for the batches of one piece.
+pub(crate) struct PieceDescription {
     pub piece: Piece,
     pub index: PieceIndex,
     pub epochs: Vec<EpochStart>,
@@ -88,20 +88,20 @@ pub(crate) struct Description {
     pub has_gaps: bool,
 }
 
-/// Describes chunks of whole batches that were read from `start` on. `None` if there are none.
+/// Describes chunks of whole batches that were read starting at offset `start`. `None` if there are no batches.
 pub(crate) fn describe(
     name: String,
     start: Offset,
     chunks: &[Bytes],
     mut aborted: Vec<Aborted>,
     now: WallTime,
-) -> Option<Description> {
+) -> Option<PieceDescription> {
     let (mut blocks, mut epochs) = (Vec::new(), Vec::<EpochStart>::new());
     let (mut headers, mut position, mut bytes) = (Vec::new(), 0, 0);
     let (mut next, mut has_gaps) = (start, false);
     for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false).flatten()) {
         let header = *batch.header();
-        if !headers.is_empty() && bytes + header.size_in_bytes() as u64 - position > BLOCK_BYTES {
+        if !headers.is_empty() && bytes + header.size_in_bytes() as u64 - position > MAX_BLOCK_BYTES {
             blocks.push(BlockEntry::of(position, &std::mem::take(&mut headers)));
             position = bytes;
         }
@@ -121,7 +121,7 @@ pub(crate) fn describe(
     aborted.sort_unstable_by_key(|aborted| aborted.last_offset);
     aborted.dedup();
     let piece = Piece { name, start, end, bytes, max_timestamp, newest_ms, is_page: false };
-    Some(Description { piece, index: PieceIndex { blocks, aborted }, epochs, has_gaps })
+    Some(PieceDescription { piece, index: PieceIndex { blocks, aborted }, epochs, has_gaps })
 }
 
 impl PieceIndex {
@@ -130,7 +130,7 @@ impl PieceIndex {
     }
 
     /// # Errors
-    /// Why the bytes are no index.
+    /// The reason why the bytes are not a valid index.
     pub fn decode(bytes: &[u8]) -> Result<PieceIndex, String> {
         encoding::decode(FORMAT, bytes)
     }
@@ -146,11 +146,11 @@ impl PieceIndex {
     }
 }
 
-/// Batches from the bucket that have been checked.
+/// Verified batches from object storage.
 #[derive(Debug)]
 pub struct Block {
     bytes: Bytes,
-    /// For each batch, the offset and the position after it.
+    /// The next offset and the end position of each batch.
     ends: Vec<(Offset, u32)>,
 }
 
@@ -178,7 +178,7 @@ impl Block {
         self.bytes.len() + size_of_val(&self.ends[..])
     }
 
-    /// Whole batches from the one with `from` on, and the offset after them.
+    /// Returns whole batches, starting with the batch that contains `from`, and the offset after the last one.
     pub(crate) fn read(&self, from: Offset, max_bytes: usize, at_least_one: bool) -> (Bytes, Offset) {
         let first = self.ends.partition_point(|(end, _)| *end <= from);
         let begin = first.checked_sub(1).map_or(0, |before| self.ends[before].1) as usize;

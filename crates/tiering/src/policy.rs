@@ -1,4 +1,4 @@
-//! What a topic's settings say about copying and expiry.
+//! The topic settings that control copying and expiry, and the decisions based on them.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ pub struct Policy {
     pub is_tiered: bool,
     /// When closed segments of a tiered topic are copied. `None` with `remote.log.copy.disable`.
     pub copy_lag: Option<CopyLag>,
-    /// The limits of a tiered topic's whole log.
+    /// The retention limits for the whole log of a tiered topic.
     pub retention: Retention,
     pub is_compacted: bool,
     /// `backup.interval.ms`.
@@ -21,48 +21,48 @@ pub struct Policy {
     pub keeps_objects: bool,
 }
 
-/// `None` is no limit.
+/// Retention limits. `None` means unlimited.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Retention {
     pub ms: Option<i64>,
     pub bytes: Option<u64>,
 }
 
-/// A closed segment is copied once it is this old, or once this many bytes follow it (KIP-1241).
-/// Without either it is copied at once.
+/// A closed segment is copied once it is `ms` old, or once `bytes` bytes follow it (KIP-1241). If neither is set, the
+/// segment is copied immediately.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CopyLag {
     pub ms: Option<i64>,
     pub bytes: Option<u64>,
 }
 
-/// A segment or a piece, or the rest of one.
+/// A segment or a piece, or the remainder of one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     pub end: Offset,
     pub bytes: u64,
-    /// The time that retention counts from.
+    /// The time from which retention is measured.
     pub newest_ms: i64,
-    /// Whether it is the segment that records are appended to.
+    /// Whether the span is the active segment.
     pub is_active: bool,
 }
 
 impl Policy {
-    /// Whether deletions that were decided under an earlier policy are still wanted.
-    pub(crate) fn confirms(&self, earlier: &Policy) -> bool {
+    /// Whether deletions that were decided under the `earlier` policy are still valid under this policy.
+    pub(crate) fn allows_deletions_of(&self, earlier: &Policy) -> bool {
         self.is_tiered == earlier.is_tiered && [self.retention, Retention::default()].contains(&earlier.retention)
     }
 }
 
 impl Retention {
-    /// Whether the oldest span of a log of `total` bytes has to go. As in Kafka, at least
-    /// `retention.bytes` stay.
+    /// Whether `span`, the oldest span of a log of `total` bytes, has expired. As in Kafka, retention by size keeps at
+    /// least `retention.bytes`.
     pub(crate) fn is_due(&self, span: &Span, total: u64, now: WallTime) -> bool {
         self.ms.is_some_and(|ms| now.0.saturating_sub(span.newest_ms) > ms)
             || self.bytes.is_some_and(|bytes| !span.is_active && total.saturating_sub(span.bytes) >= bytes)
     }
 
-    /// The setting because of which a span that is due has to go.
+    /// The setting that caused `span` to expire, as `key=value`.
     pub(crate) fn reason(&self, span: &Span, now: WallTime) -> String {
         match self.ms.filter(|ms| now.0.saturating_sub(span.newest_ms) > *ms) {
             Some(ms) => format!("retention.ms={ms}"),
@@ -70,7 +70,7 @@ impl Retention {
         }
     }
 
-    /// Where a log of these spans starts after retention, if any has to go.
+    /// The start offset of a log of `spans` after retention. `None` if no span has expired.
     pub(crate) fn start(&self, spans: &[Span], high_watermark: Offset, now: WallTime) -> Option<Offset> {
         let (mut total, mut start) = (spans.iter().fold(0u64, |sum, span| sum.saturating_add(span.bytes)), None);
         for span in spans {
@@ -84,7 +84,7 @@ impl Retention {
 }
 
 impl CopyLag {
-    /// The spans at the start of these that are due for copying.
+    /// The prefix of `spans` that is due for copying.
     pub fn due<'a>(&self, spans: &'a [Span], now: WallTime) -> &'a [Span] {
         let mut following: u64 = spans.iter().map(|span| span.bytes).sum();
         let mut is_due = |span: &&Span| {

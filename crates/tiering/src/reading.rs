@@ -1,5 +1,5 @@
-//! Reads a remote log from the objects that are in memory. A read that lacks one says which, and is
-//! repeated when that has been loaded.
+//! Reads a remote log from the objects that are in memory. If an object is not in memory, the read returns its address,
+//! and the caller repeats the read after loading the object.
 
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use crate::manifest::{Manifest, Piece};
 use crate::piece::{Aborted, Block, PieceIndex};
 use crate::{Address, Object};
 
-/// A sequential reader gets the blocks loaded ahead that it will read within this time. More could
-/// leave the cache before they are read.
-const TIME_AHEAD: Duration = Duration::from_secs(2);
+/// Read-ahead loads the blocks that a sequential reader will read within this time. Blocks loaded earlier could be
+/// evicted from the cache before they are read.
+const READ_AHEAD_TIME: Duration = Duration::from_secs(2);
 const MAX_BLOCKS_AHEAD: u128 = 10;
 
 pub struct Reader<'a> {
@@ -25,7 +25,6 @@ pub struct Reader<'a> {
     pub objects: &'a dyn Fn(&Address) -> Option<Object>,
 }
 
-/// Why a read has no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RemoteReadError {
     Missing(Address),
@@ -40,7 +39,7 @@ pub struct RemoteBatches {
     /// The offset after the last batch; the requested offset if none fits.
     pub next_offset: Offset,
     pub aborted: Vec<Aborted>,
-    /// The block, if these batches are its last.
+    /// The address of the block, if these batches reach its end.
     pub finished: Option<Address>,
 }
 
@@ -50,8 +49,8 @@ pub type FoundRecord = (Offset, i64, LeaderEpoch);
 type Visit<T> = Result<ControlFlow<T>, RemoteReadError>;
 
 impl Reader<'_> {
-    /// Reads whole batches, starting with the first that has an offset from `from` on. `None` if the
-    /// bucket has no such batch.
+    /// Reads whole batches, starting with the first batch that has an offset at or after `from`. `None` if the remote
+    /// log has no such batch.
     ///
     /// # Errors
     /// An object has to be loaded first.
@@ -72,11 +71,11 @@ impl Reader<'_> {
         })
     }
 
-    /// What a reader that goes on through a range needs next, as far as that can be told now. `pace`
-    /// is the time that it took for its last block. The index of one more piece is included, so that
-    /// its blocks will not have to wait for it.
+    /// The objects to prefetch for a sequential read of `range`, as far as the loaded objects show. `pace` is the time
+    /// that the reader took for its last block. The index of one more piece is included, so that loading the blocks of
+    /// that piece does not have to wait for the index.
     pub fn ahead(&self, range: Range<Offset>, pace: Duration) -> Vec<Address> {
-        let count = (TIME_AHEAD.as_millis() / pace.as_millis().max(1)).clamp(1, MAX_BLOCKS_AHEAD) as usize;
+        let count = (READ_AHEAD_TIME.as_millis() / pace.as_millis().max(1)).clamp(1, MAX_BLOCKS_AHEAD) as usize;
         let mut ahead = Vec::new();
         let visited = self.visit_pieces(range.start, |piece| piece.start < range.end, &mut |piece| {
             let space = count.saturating_sub(ahead.len());
@@ -96,7 +95,7 @@ impl Reader<'_> {
         ahead
     }
 
-    /// The first record below `upto` whose timestamp is at least this one. Decompresses batches.
+    /// The first record below `upto` whose timestamp is at least `timestamp`. Decompresses batches.
     ///
     /// # Errors
     /// [`RemoteReadError`].
@@ -149,8 +148,8 @@ impl Reader<'_> {
         Ok(largest)
     }
 
-    /// The largest epoch that is not later than this one, and its end (KIP-279). An epoch that is
-    /// older than all records ends at the log's start. `None` if no later epoch is in the bucket.
+    /// The largest leader epoch that is at most `epoch`, and its end offset (KIP-279). An epoch that is older than all
+    /// records ends at the log start offset. `None` if the remote log has no later epoch.
     ///
     /// # Errors
     /// An object has to be loaded first.
@@ -161,8 +160,8 @@ impl Reader<'_> {
         Ok(manifest.epochs.get(later).map(|next| (known, next.start.max(self.log.start))))
     }
 
-    /// Visits the pieces with offsets from `from` on, in order, until `visit` breaks. Pages and
-    /// pieces that are not `wanted` are skipped.
+    /// Visits the pieces that end after `from`, in order, until `visit` breaks. Pages and pieces that are not `wanted`
+    /// are skipped.
     fn visit_pieces<T>(
         &self,
         from: Offset,
@@ -210,7 +209,7 @@ impl Reader<'_> {
     }
 }
 
-/// Visits the records from `start` on that have at least this timestamp.
+/// Visits the records at or after offset `start` whose timestamp is at least `timestamp`.
 fn visit_records<T>(
     block: &Block,
     start: Offset,

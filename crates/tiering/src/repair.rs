@@ -19,7 +19,7 @@ use crate::{Aborted, Bucket, BucketError, ObjectPrefix};
 
 #[derive(Debug)]
 pub enum Examined {
-    /// The piece, or `None` if the log has no records from the offset on.
+    /// The intact piece, or `None` if the log has no records at or after the offset.
     Intact(Option<Piece>),
     Corrupt(Box<ObjectRepair>),
 }
@@ -33,7 +33,7 @@ pub struct ObjectRepair {
     pub(crate) entry: Piece,
     /// `None` if the index is lost.
     pub(crate) aborted: Option<Vec<Aborted>>,
-    /// The original of a page or manifest, if its checksum restores it.
+    /// The corrected bytes of a page or manifest, if its checksum was enough to correct it.
     pub(crate) corrected: Option<Bytes>,
     epochs: Vec<EpochStart>,
     log_start: Offset,
@@ -49,7 +49,8 @@ pub(crate) fn unless_outage<T>(result: Result<T, BucketError>) -> Result<Result<
     }
 }
 
-/// Reads the first piece with records from `offset` on. The leader's local log begins at `local_start`.
+/// Reads and verifies the first piece with records at or after `offset`. `local_start` is the start offset of the
+/// leader's local log.
 ///
 /// # Errors
 /// The object storage is unavailable.
@@ -116,7 +117,8 @@ impl ObjectRepair {
         })
     }
 
-    /// The leader's local records are not missing, because the copier uploads them again.
+    /// The repair of the manifest itself. Records in the leader's local log are not treated as missing, because the
+    /// copier uploads them again.
     fn of_manifest(cause: BucketError, name: &str, log: &RemoteLog, local_start: Offset) -> Box<ObjectRepair> {
         let end = local_start.clamp(log.start, log.end);
         let epoch = if end == log.end { log.last_epoch.0 } else { 0 };
@@ -138,7 +140,8 @@ impl ObjectRepair {
         self.entry.start..self.entry.end
     }
 
-    /// Only a piece can be filled. The records of a page or manifest may not fit into memory.
+    /// Whether the corrupt object is a piece. Only a piece can be filled, because the records of a page or manifest may
+    /// not fit in memory.
     pub fn is_piece(&self) -> bool {
         !self.entry.is_page
     }
@@ -149,8 +152,8 @@ impl ObjectRepair {
         undeleted.filter(|gap| !gap.is_empty()).collect()
     }
 
-    /// Takes all batches that a replica has within some offsets. Returns false, and changes nothing,
-    /// unless the batches have valid checksums and the manifest's leader epochs.
+    /// Adds `batches`, which must be all batches that a replica has within `offsets`. Returns false, and changes
+    /// nothing, unless every batch is missing and has a valid checksum and the manifest's leader epoch.
     pub fn fill(&mut self, offsets: Range<Offset>, batches: Bytes) -> bool {
         let Ok(batches) = split_batches(batches, false).collect::<Result<Vec<_>, _>>() else { return false };
         let is_missing = |batch: &RecordBatch| self.gaps.iter().any(|gap| gap.contains(&batch.last_offset()));
@@ -162,8 +165,9 @@ impl ObjectRepair {
         true
     }
 
-    /// Without the index, a gap may hide the marker of any earlier transaction. Such batches become
-    /// missing too, so that no aborted record is exposed. Call it after the last `fill`.
+    /// Discards the batches from the first transactional batch to the last gap if the index is lost. Without the index,
+    /// a gap may hide the marker of any earlier transaction, so these batches could expose aborted records. Call this
+    /// after the last `fill`.
     pub fn discard_undecided(&mut self) {
         let Some(last_gap) = self.missing().pop().filter(|_| self.aborted.is_none()) else { return };
         let mut earlier = self.batches.range(..last_gap.start);
@@ -191,13 +195,14 @@ impl ObjectRepair {
             && batch.crc_is_valid()
     }
 
-    /// Takes the valid batches of the corrupt piece.
+    /// Keeps the valid batches of the corrupt piece.
     fn salvage(&mut self, bytes: &Bytes) {
         let (mut position, mut valid_end) = (0, 0);
         let mut expected = self.entry.start;
         while position < bytes.len() {
             let Some(batch) = self.batch_at(bytes, position, expected) else {
-                // A search could mistake a record's value for a batch.
+                // Skips the whole batch if its size is confirmed, because a bytewise search could mistake a record's
+                // value for a batch.
                 position += confirmed_size(&bytes[position..]).unwrap_or(1);
                 continue;
             };
@@ -211,7 +216,8 @@ impl ObjectRepair {
         }
     }
 
-    /// The checksum does not cover a batch's offset, so the offset has to fit a neighbour.
+    /// The valid batch at `position`, if any. The checksum does not cover a batch's base offset, so the offset must be
+    /// consistent with an adjacent batch.
     fn batch_at(&self, bytes: &Bytes, position: usize, expected: Offset) -> Option<RecordBatch> {
         let header = BatchHeader::parse(&bytes[position..]).ok()?;
         let end = position.checked_add(header.size_in_bytes())?;
@@ -224,7 +230,7 @@ impl ObjectRepair {
         is_in_order.then_some(batch)
     }
 
-    /// The transactions that the batches abort, and the first offsets of the open ones by producer.
+    /// Returns the transactions that the batches abort, and the first offset of each open transaction by producer ID.
     pub(crate) fn replay_transactions(&self) -> (Vec<Aborted>, BTreeMap<i64, Offset>) {
         let (mut aborted, mut open) = (Vec::new(), BTreeMap::new());
         for (&offset, batch) in self.batches.iter().filter(|(_, batch)| batch.header().is_transactional()) {
@@ -241,8 +247,8 @@ impl ObjectRepair {
         (aborted, open)
     }
 
-    /// The batches of the replacement, which ends at the same offset. Lost abort markers are written
-    /// again, because consumers would otherwise drop their producers' next transactions.
+    /// The batches of the replacement, which has the same end offset as the corrupt object. Lost abort markers are
+    /// recreated, because consumers would otherwise drop the next transactions of the same producers.
     pub(crate) fn chunks(&self) -> Vec<Bytes> {
         let by_last_offset = self.batches.values().map(|batch| (batch.last_offset(), batch.clone().into_bytes()));
         let mut chunks: BTreeMap<Offset, Bytes> = by_last_offset.collect_map();

@@ -8,12 +8,13 @@ use crate::{Bucket, BucketError};
 /// Ordered by position in the metadata log. The time only breaks ties, because clocks jump.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SnapshotName {
-    /// Increases when the metadata log goes back: the cluster was formed again with the same id, or
-    /// its metadata was restored from a copy. Versions are comparable only within a generation.
+    /// Increases when the metadata log goes back, because the cluster was created again with the same ID or its
+    /// metadata was restored from a copy. Versions are comparable only within a generation.
     pub generation: u32,
     pub version: u64,
     pub taken_at: WallTime,
-    /// The key has no generation, as in release e4909e7. It is inferred from falling versions.
+    /// Whether the key lacks a generation, as in release e4909e7. The generation is then inferred from decreases of the
+    /// version.
     pub is_legacy: bool,
 }
 
@@ -21,7 +22,7 @@ impl SnapshotName {
     /// The snapshots of a cluster, oldest first.
     ///
     /// # Errors
-    /// The bucket's.
+    /// The list request failed.
     pub async fn list(bucket: &dyn Bucket, cluster_id: &str) -> Result<Vec<SnapshotName>, BucketError> {
         let keys = bucket.list(&format!("{cluster_id}/backups")).await?;
         let parse = |key: &String| SnapshotName::parse(key).filter(|name| name.key(cluster_id) == *key);
@@ -49,7 +50,7 @@ impl SnapshotName {
     }
 }
 
-/// What the listed backups protect from deletion.
+/// A summary of the listed backups, which determines the objects that they protect from deletion.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ListedBackups {
     /// The lowest metadata version in the newest generation. `None` if there is no backup.
@@ -60,7 +61,7 @@ pub struct ListedBackups {
 
 impl ListedBackups {
     /// # Errors
-    /// The bucket's.
+    /// The list request failed.
     pub async fn load(bucket: &dyn Bucket, cluster_id: &str) -> Result<ListedBackups, BucketError> {
         let names = SnapshotName::list(bucket, cluster_id).await?;
         let earlier = names.partition_point(|name| names.last().is_some_and(|last| name.generation < last.generation));
@@ -68,8 +69,9 @@ impl ListedBackups {
         Ok(ListedBackups { oldest_version, newest: names.last().copied(), has_earlier_generation: earlier > 0 })
     }
 
-    /// For a broker without `backup.interval.ms`. When backups were turned off, release e4909e7
-    /// deleted their objects and left their snapshots, which must not suspend retention forever.
+    /// Ignores the backups if the newest snapshot is a legacy one. This is for brokers without `backup.interval.ms`.
+    /// When backups were turned off, release e4909e7 deleted their objects but left their snapshots, and those
+    /// snapshots must not suspend retention forever.
     #[must_use]
     pub fn without_legacy_leftovers(mut self) -> ListedBackups {
         if self.newest.is_some_and(|newest| newest.is_legacy) {
@@ -78,8 +80,8 @@ impl ListedBackups {
         self
     }
 
-    /// Whether a backup may refer to objects that the metadata of this version has never known. Restored
-    /// metadata is behind the newest backup until the first snapshot of its generation.
+    /// Whether a backup may refer to objects that are unknown to the metadata at `version`. Restored metadata is behind
+    /// the newest backup until the first snapshot of its generation is taken.
     pub(crate) fn may_need_orphans(self, version: u64) -> bool {
         self.has_earlier_generation || self.newest.is_some_and(|newest| newest.version > version)
     }

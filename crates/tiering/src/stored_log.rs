@@ -11,8 +11,8 @@ use crate::piece::{Aborted, Block, PieceIndex};
 use crate::transactions::OpenTransactions;
 use crate::{Bucket, BucketError, ObjectPrefix};
 
-/// The most pieces of one log that are transferred at a time.
-const TRANSFERS: usize = 8;
+/// The maximum number of pieces of one log that are transferred concurrently.
+const MAX_CONCURRENT_TRANSFERS: usize = 8;
 
 /// A whole remote log, for restores.
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub struct StoredLog<'a> {
     manifests: Vec<String>,
 }
 
-/// The directory that a log is restored into.
+/// The object prefix that a log is restored into.
 #[derive(Debug)]
 pub struct Destination<'a> {
     pub bucket: &'a dyn Bucket,
@@ -36,9 +36,9 @@ pub struct Destination<'a> {
 
 #[derive(Debug)]
 pub struct PieceContent {
-    /// Whole batches whose checksums match.
+    /// Whole batches with valid checksums.
     pub batches: Bytes,
-    /// The aborted transactions with records among them. All others were committed.
+    /// The aborted transactions that have records in `batches`. All other transactions were committed.
     pub aborted: Vec<Aborted>,
 }
 
@@ -46,7 +46,7 @@ impl<'a> StoredLog<'a> {
     /// Reads the manifest and its pages.
     ///
     /// # Errors
-    /// The bucket's, or `Corrupt`.
+    /// A request failed, or an object is missing or corrupt.
     pub async fn open(
         bucket: &'a dyn Bucket,
         prefix: ObjectPrefix,
@@ -66,8 +66,8 @@ impl<'a> StoredLog<'a> {
         Ok(stored)
     }
 
-    /// The names of the objects that a copy of the log needs, with the manifest last. The size is
-    /// that of the batches, so 0 for indexes and manifests.
+    /// The names and sizes of the objects that a copy of the log needs, with the manifest last. A size includes only
+    /// record batches, so it is 0 for indexes and manifests.
     pub fn objects(&self) -> Vec<(String, u64)> {
         let of_pieces =
             self.pieces().iter().flat_map(|piece| [(piece.log_object(), piece.bytes), (piece.index_object(), 0)]);
@@ -82,7 +82,7 @@ impl<'a> StoredLog<'a> {
     /// Reads a piece, without the batches that are wholly below the log's start.
     ///
     /// # Errors
-    /// The bucket's, or `Corrupt`.
+    /// A request failed, or an object is missing or corrupt.
     pub async fn read(&self, piece: &Piece) -> Result<PieceContent, BucketError> {
         let index = load_index(self.bucket, self.prefix.key(&piece.index_object())).await?;
         let key = self.prefix.key(&piece.log_object());
@@ -95,7 +95,7 @@ impl<'a> StoredLog<'a> {
     /// held while a piece is in memory.
     ///
     /// # Errors
-    /// Either bucket's, or `Corrupt`.
+    /// A request to the source or the destination failed, or an object is missing or corrupt.
     pub async fn verify<T>(
         &self,
         copy_to: Option<&Destination<'_>>,
@@ -107,7 +107,7 @@ impl<'a> StoredLog<'a> {
             let batches = self.verify_piece(piece, &index, copy_to).await?;
             Ok::<_, BucketError>((OpenTransactions::of_piece(&[batches], &index.aborted), index))
         };
-        let mut verified = stream::iter(self.pieces()).map(verify).buffered(TRANSFERS);
+        let mut verified = stream::iter(self.pieces()).map(verify).buffered(MAX_CONCURRENT_TRANSFERS);
         let (mut open, mut indexes) = (OpenTransactions::default(), Vec::new());
         while let Some((of_piece, index)) = verified.try_next().await? {
             open.append(of_piece);
@@ -120,7 +120,7 @@ impl<'a> StoredLog<'a> {
             index.aborted.stable_sort_by_key(|aborted| aborted.last_offset);
             async move { to.bucket.put(&to.prefix.key(&piece.index_object()), vec![index.encode()]).await }
         });
-        puts.buffer_unordered(TRANSFERS).try_collect::<()>().await?;
+        puts.buffer_unordered(MAX_CONCURRENT_TRANSFERS).try_collect::<()>().await?;
         for object in &self.manifests {
             let manifest = load_manifest(self.bucket, self.prefix.key(object)).await?;
             to.bucket.put(&to.prefix.key(object), vec![manifest.encode()]).await?;
@@ -150,7 +150,7 @@ impl<'a> StoredLog<'a> {
         Ok(batches)
     }
 
-    /// Returns the batches from the log start on.
+    /// Verifies a piece, and returns its batches from the log start offset on.
     fn check(&self, piece: &Piece, index: &PieceIndex, bytes: &Bytes) -> Result<Bytes, String> {
         check_piece(piece, index, bytes, self.start)
     }

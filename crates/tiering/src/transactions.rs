@@ -1,5 +1,5 @@
-//! Finds the transactions that a copy of a log contains only in part. A copy ends at or below the
-//! last stable offset, but transactions interleave, so a committed one may continue beyond that.
+//! Finds the transactions that a copy of a log contains only in part. A copy ends at or below the last stable offset,
+//! but transactions interleave, so a committed transaction may continue beyond the end of the copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +12,14 @@ use crate::Aborted;
 /// The transactions in a range of a log that are not aborted and have no marker in that range.
 #[derive(Debug, Default)]
 pub(crate) struct OpenTransactions {
-    /// The first offset of each, by producer id.
+    /// The first offset of each open transaction, by producer ID.
     open: BTreeMap<i64, Offset>,
     /// The producers with a marker in the first piece of the range.
     ended: BTreeSet<i64>,
 }
 
 impl OpenTransactions {
-    /// `chunks` have whole, verified batches.
+    /// `chunks` must consist of whole, verified batches.
     pub fn of_piece(chunks: &[Bytes], aborted: &[Aborted]) -> OpenTransactions {
         let mut found = OpenTransactions::default();
         for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false).flatten()) {

@@ -1,9 +1,9 @@
 //! Detects a copy of the cluster that uses the same object storage.
 //!
-//! Before its first upload, each broker stores an empty *marker* under `<cluster id>/writers/`, and it
-//! replaces the marker when its metadata changes. The key has the broker's registration and its
-//! position in the metadata. A copy has another history of the metadata, so each side finds markers
-//! that do not fit its own.
+//! Before its first upload, each broker stores an empty *marker* under `<cluster id>/writers/`, and it replaces the
+//! marker when its metadata changes. The key encodes the broker's registration and its position in the metadata log.
+//! The metadata history of a copy diverges from the original's, so each cluster finds markers that do not match its own
+//! history.
 
 use std::sync::Arc;
 
@@ -12,36 +12,36 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, WallTime
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WriterMarker {
-    /// Random, and different in each marker.
+    /// A random value that is different in each marker.
     pub id: u64,
     pub broker: BrokerId,
     pub broker_epoch: BrokerEpoch,
     pub incarnation: IncarnationId,
-    /// One of the broker's log directories. A copy has the same ID.
+    /// One of the broker's log directories. A copy of the directory has the same ID.
     pub directory: DirectoryId,
     pub position: MetadataPosition,
     /// A checksum of the broker's advertised listeners.
     pub address: u32,
-    /// A checksum of the path and the inode of its first log directory.
+    /// A checksum of the path and inode of the broker's first log directory.
     pub storage: u32,
-    /// Whether its writer has found a foreign marker. That tells a copy that its original still runs,
-    /// even if the original's metadata has not changed since the copy was taken.
+    /// Whether the writer has found a foreign marker. This flag tells a copy that its original is still running, even
+    /// if the original's metadata has not changed since the copy was taken.
     pub is_contested: bool,
 }
 
-/// Who has written a marker, judged by a broker's metadata.
+/// The writer of a marker, as classified by a broker's metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriterOrigin {
-    /// A process that is registered.
+    /// A currently registered broker process.
     Registered,
     /// An earlier process of this cluster.
     Earlier,
-    /// A broker whose directories this cluster does not know. Its disks were replaced, or the cluster
-    /// was formed again with the same ID.
+    /// A broker whose directories are unknown to this cluster, because its disks were replaced or the cluster was
+    /// created again with the same ID.
     Unrelated,
     /// A broker with newer metadata. It is foreign unless this broker's metadata catches up.
     Ahead,
-    /// A broker with the same directories and another history.
+    /// A broker with the same directories but a different metadata history.
     Foreign,
 }
 
@@ -60,7 +60,7 @@ impl WriterMarker {
         format!("{prefix}/{writer}.{version}.{controller}.{epoch}.{time}.{id}.{suffix}")
     }
 
-    /// `None` for a key that is not a marker's.
+    /// `None` if `key` is not the key of a marker.
     pub fn parse(key: &str) -> Option<WriterMarker> {
         let parts: Vec<&str> = key.rsplit('/').next()?.split('.').collect();
         let ([broker, broker_epoch, incarnation, directory, address, storage], rest) = parts.split_first_chunk()?;
@@ -80,8 +80,8 @@ impl WriterMarker {
         })
     }
 
-    /// Whether this broker runs on copied files, at another address, and under another activation than
-    /// an earlier one. That reveals a copy even while its original is stopped.
+    /// Whether this marker's broker runs on a copy of the files of the `earlier` marker's broker, at another address
+    /// and under another controller activation. This detects a copy even while its original is stopped.
     pub fn is_copy_of(&self, earlier: &WriterMarker) -> bool {
         self.directory == earlier.directory
             && self.address != earlier.address
@@ -89,9 +89,9 @@ impl WriterMarker {
             && self.position.activation != earlier.position.activation
     }
 
-    /// Whether another broker has checked its own predecessor under this marker's activation, and has
-    /// found no copy. The cluster has then stayed in place, and only this broker has moved. In a copy,
-    /// the markers under the new activation are contested, and the original's are older.
+    /// Whether `other` shows that another broker has checked its own previous marker under this marker's activation,
+    /// and has detected no copy. In that case the cluster has stayed in place, and only this broker has moved. In a
+    /// copy, the markers under the new activation are contested, and the original's markers are older.
     pub fn is_vouched_for_by(&self, other: &WriterMarker, image: &MetadataImage) -> bool {
         other.broker != self.broker
             && !other.is_contested

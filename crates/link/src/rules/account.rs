@@ -1,4 +1,4 @@
-//! The account of a link. Each source topic in scope is one of these:
+//! The *account* of a link classifies each source topic in scope as one of these:
 //!
 //! - a mirror topic, whose leaders report its state;
 //! - *released*: promoted or failed over at known offsets, and perhaps deleted here since. A failed-over topic is a
@@ -35,11 +35,11 @@ pub struct Survey {
 /// The high watermarks of each topic's partitions in the source, or why they are unknown.
 pub type SourceEnds = BTreeMap<Str, Result<Vec<Offset>, SourceError>>;
 
-/// What a link needs its source for.
+/// How a link uses its source cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SourceUse {
     Copied,
-    /// Only to keep the account, after a promotion or during a pause.
+    /// The source is used only to maintain the account, after a promotion or during a pause.
     Watched,
     None,
 }
@@ -61,12 +61,12 @@ struct Released {
     is_excluded: bool,
 }
 
-/// What the metadata says about a link's topics.
+/// The classification of a link's topics according to the metadata.
 pub struct Account<'a> {
     name: &'a str,
     link: &'a Link,
     read_only: BTreeSet<&'a str>,
-    /// The notes for the growth that is stored in the metadata.
+    /// The notes for the growth of source topics that is stored in the metadata.
     known_growth: Vec<LinkNote>,
     released: BTreeMap<&'a str, Released>,
 }
@@ -90,13 +90,13 @@ impl<'a> Account<'a> {
         account
     }
 
-    /// The topics that are in scope even if the link's pattern no longer matches them, in order.
+    /// The sorted names of the topics that are in scope even if the link's pattern no longer matches them.
     pub fn names(&self) -> Vec<Str> {
         let released = self.released.iter().filter(|(_, it)| !it.is_excluded).map(|(name, _)| *name);
         BTreeSet::from_iter(released.chain(self.read_only.iter().copied())).into_iter().map(Str::copy_from).collect()
     }
 
-    /// A name that was deleted here and created again in the source is a new topic.
+    /// The released copy of a source topic. A topic that was deleted here and recreated in the source is a new topic.
     fn released(&self, source: &SourceTopic) -> Option<&Released> {
         self.released.get(&*source.name).filter(|it| !it.is_deleted || it.copy.has_source(TopicId(source.topic_id)))
     }
@@ -122,7 +122,7 @@ impl<'a> Account<'a> {
             if is_about_topic(unreadable) && self.released.contains_key(&*unreadable.subject) {
                 // The owner of a promoted topic may revoke the link's permissions.
                 let is_denied = unreadable.kind == NoteKind::Permission.name();
-                *unreadable = self.unchecked(&unreadable.subject, &unreadable.message);
+                *unreadable = self.unchecked_note(&unreadable.subject, &unreadable.message);
                 unreadable.is_problem &= !is_denied;
             }
         }
@@ -132,14 +132,14 @@ impl<'a> Account<'a> {
                     let (missing, cause) = self.growth(source, ends);
                     (missing > 0).then(|| growth_note(self.name, self.link, &source.name, cause, missing))
                 }
-                Some(Err(why)) => Some(self.unchecked(&source.name, &why.to_string())),
-                None => Some(self.unchecked(&source.name, "the source did not respond")),
+                Some(Err(why)) => Some(self.unchecked_note(&source.name, &why.to_string())),
+                None => Some(self.unchecked_note(&source.name, "the source did not respond")),
             });
         }
         let grown = notes.iter().filter(|it| it.kind == NoteKind::SourceGrew.name());
         let grown = BTreeSet::from_iter(grown.map(|it| it.subject.clone()));
         notes.extend(self.known_growth.iter().filter(|it| !grown.contains(&it.subject)).cloned());
-        notes.extend(self.failed_over(latest, survey, ends));
+        notes.extend(self.failed_over_notes(latest, survey, ends));
         let message = format!(
             "The topic was deleted here after it became writable. To copy it again, run `raftsman link recopy {} \
              --topic TOPIC`.",
@@ -147,12 +147,12 @@ impl<'a> Account<'a> {
         );
         let deleted = survey.topics.values().filter(|it| self.released(it).is_some_and(|it| it.is_deleted));
         notes.extend(deleted.map(|it| note(NoteKind::Deleted, &it.name, &message)));
-        let missing = self.missing(latest, survey, notes);
+        let missing = self.missing_topic_notes(latest, survey, notes);
         notes.extend(missing);
     }
 
-    /// The topics that a failover has left behind while the link continues.
-    fn failed_over(&self, latest: &MetadataImage, survey: &Survey, ends: &SourceEnds) -> Vec<LinkNote> {
+    /// The notes for topics that were failed over while the rest of the link continues.
+    fn failed_over_notes(&self, latest: &MetadataImage, survey: &Survey, ends: &SourceEnds) -> Vec<LinkNote> {
         let continues = matches!(self.link.state, LinkState::Following | LinkState::Paused | LinkState::Promoting);
         // Without exclusions, the operator could not accept the problem.
         if !continues || !features::has_link_accounts(latest) {
@@ -172,7 +172,7 @@ impl<'a> Account<'a> {
         left.map(noted).collect()
     }
 
-    /// The growth that the notes report as a problem, and that the metadata lacks.
+    /// The grown source topics that the notes report as problems, and that are not yet stored in the metadata.
     pub fn new_growth(&self, survey: &Survey, ends: &SourceEnds, notes: &[LinkNote]) -> Vec<GrownTopic> {
         let grown = notes.iter().filter(|it| it.is_problem && it.kind == NoteKind::SourceGrew.name());
         let measured = |name: &Str| {
@@ -183,7 +183,7 @@ impl<'a> Account<'a> {
         unknown.filter_map(measured).collect()
     }
 
-    fn missing(&self, latest: &MetadataImage, survey: &Survey, notes: &[LinkNote]) -> Vec<LinkNote> {
+    fn missing_topic_notes(&self, latest: &MetadataImage, survey: &Survey, notes: &[LinkNote]) -> Vec<LinkNote> {
         let is_explanation =
             |it: &&LinkNote| is_about_topic(it) && (it.is_problem || it.kind == NoteKind::Unchecked.name());
         let explained = BTreeSet::from_iter(notes.iter().filter(is_explanation).map(|it| &*it.subject));
@@ -193,7 +193,7 @@ impl<'a> Account<'a> {
                 || self.released.get(name).is_some_and(|it| it.copy.has_source(id))
         };
         let (kind, message) = match self.link.state {
-            // These topics are watched.
+            // A promoted link watches these topics, and reports their growth instead.
             LinkState::Promoted => return Vec::new(),
             state if state.copies() => (NoteKind::Topic, "The mirror topic has not been created yet."),
             LinkState::Paused => (NoteKind::Topic, "The topic is not copied. Resume the link, or exclude the topic."),
@@ -204,7 +204,7 @@ impl<'a> Account<'a> {
         missing.map(|(name, _)| note(kind, name, message)).collect()
     }
 
-    fn unchecked(&self, topic: &str, why: &str) -> LinkNote {
+    fn unchecked_note(&self, topic: &str, why: &str) -> LinkNote {
         let message = format!("It is unknown whether the source topic has new records: {why}");
         LinkNote { is_problem: self.link.state.copies(), ..note(NoteKind::Unchecked, topic, &message) }
     }
@@ -223,7 +223,8 @@ impl<'a> Account<'a> {
     }
 }
 
-/// Whether a writable topic has received every record of its source. `deleted_records` checks that they remain.
+/// Whether a writable topic has received every record of its source. The `deleted_records` module checks that the
+/// records still exist.
 fn has_all_records(image: &MetadataImage, source: &SourceTopic, ends: &SourceEnds) -> bool {
     let Some(mirror) = image.topic_ids.get(&*source.name).and_then(|id| image.mirrors.get(id)) else { return false };
     let Some(Ok(source_ends)) = ends.get(&source.name) else { return false };
@@ -231,7 +232,7 @@ fn has_all_records(image: &MetadataImage, source: &SourceTopic, ends: &SourceEnd
     mirror.has_switched_cleanly() && mirror.has_source(TopicId(source.topic_id)) && has_same_ends
 }
 
-/// The notes for the growth that the link has found earlier, which need no source.
+/// The notes for the grown source topics that are stored in the metadata. They are available without the source.
 pub fn known_growth(name: &str, link: &Link, selection: &Selection) -> Vec<LinkNote> {
     let cause = "An earlier check found records in the source topic that the link has not copied";
     let grown = link.grown_topics.iter().filter(|(topic, _)| !selection.excludes_topic(topic));
@@ -257,15 +258,17 @@ pub fn may_be_own_topic(note: &LinkNote) -> bool {
     matches!(NoteKind::from_name(&note.kind), Some(NoteKind::NameTaken | NoteKind::SourceGrew | NoteKind::FailedOver))
 }
 
-/// Two clusters can follow each other. A source topic that mirrors this cluster's topic has nothing to copy.
-pub fn excuse_own_topics(image: &MetadataImage, source_links: &[DescribedLink], notes: &mut [LinkNote]) {
+/// Turns the notes about source topics that mirror this cluster's own topics into exclusions. Two clusters can follow
+/// each other, and such a topic has nothing to copy.
+pub fn exclude_own_topics(image: &MetadataImage, source_links: &[DescribedLink], notes: &mut [LinkNote]) {
     let mirrors = source_links.iter().flat_map(|link| &link.topics);
     let own = mirrors.filter(|it| {
         LinkState::from_name(&it.state).is_some_and(|state| state.follows() || state == LinkState::Paused)
             && image.topic_ids.get(&*it.name) == Some(&TopicId(it.source_topic_id))
     });
     let own = BTreeSet::from_iter(own.map(|it| &it.name));
-    for excused in notes.iter_mut().filter(|it| may_be_own_topic(it) && own.contains(&it.subject)) {
-        *excused = note(NoteKind::Excluded, &excused.subject, "The source topic is a mirror of this cluster's topic.");
+    for own_note in notes.iter_mut().filter(|it| may_be_own_topic(it) && own.contains(&it.subject)) {
+        *own_note =
+            note(NoteKind::Excluded, &own_note.subject, "The source topic is a mirror of this cluster's topic.");
     }
 }

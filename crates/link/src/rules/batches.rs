@@ -43,16 +43,17 @@ fn has_all_records(header: &BatchHeader) -> bool {
     header.record_count > header.last_offset_delta
 }
 
-/// Whether the source's first batch at or after our last batch shows that both logs agree. Each
+/// Whether `theirs`, the source's first batch at or after the local last batch `ours`, shows that both logs agree. Each
 /// cluster compacts independently, so checksums are comparable only if neither has rewritten the batch.
-pub fn agree(ours: &BatchHeader, theirs: &BatchHeader, is_compacted: bool) -> bool {
+pub fn logs_agree(ours: &BatchHeader, theirs: &BatchHeader, is_compacted: bool) -> bool {
     let is_original = |header: &BatchHeader| has_all_records(header) && !header.has_delete_horizon();
     let producer = |header: &BatchHeader| (header.producer_id, header.producer_epoch, header.base_sequence);
     if theirs.base_offset > ours.last_offset() {
         // The source's compaction has removed the batch.
         true
     } else if (theirs.base_offset, theirs.last_offset()) != (ours.base_offset, ours.last_offset()) {
-        // Compaction narrows a compressed message of format 0 or 1. Only those lack a leader epoch.
+        // Compaction narrows the offset range of a compressed message of format 0 or 1. Only these formats lack a
+        // leader epoch.
         is_compacted && theirs.partition_leader_epoch == LeaderEpoch::NONE && theirs.last_offset() <= ours.last_offset()
     } else if is_original(ours) && is_original(theirs) {
         ours.crc == theirs.crc

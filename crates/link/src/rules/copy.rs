@@ -1,8 +1,8 @@
 //! The state machine with which a leader copies one partition.
 //!
-//! The end of the log is the only position. After a leader change on either side, and after any
-//! error, the copy compares the source's offsets and last batch with its own. Until they agree, it
-//! neither appends nor deletes.
+//! The log end offset is the only stored position. After a leader change in either cluster, and after any error, the
+//! state machine compares the source's offsets and last batch with those of the local log. It neither appends nor
+//! deletes records until they agree.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_replica::{MirrorChange, MirrorLog};
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, WallTime};
 
-use super::batches::{agree, filler, have_gap};
+use super::batches::{filler, have_gap, logs_agree};
 use crate::error::{CopyError, SourceError};
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
@@ -29,8 +29,8 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// A promotion assumes that producers have stopped when no record has arrived for this long.
 const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
-/// The most offsets that one append may cover. A segment has 2³¹ offsets, and segments must be
-/// contiguous, so empty batches bridge longer gaps.
+/// The maximum offset range of one append. A segment spans at most 2³¹ offsets, and segments must be contiguous, so
+/// empty batches bridge longer gaps.
 const MAX_APPEND_OFFSETS: Offset = 1 << 29;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -39,7 +39,7 @@ pub struct Now {
     pub wall: WallTime,
 }
 
-/// What this cluster's metadata says about the partition.
+/// The partition's state according to this cluster's metadata.
 #[derive(Debug, Clone, Copy)]
 pub struct CopyView {
     pub state: LinkState,
@@ -76,7 +76,7 @@ pub enum CopyEvent {
         end: Offset,
         last: Option<BatchHeader>,
     },
-    /// The response to a fetch that was `sent` at that time.
+    /// The response to a fetch. `sent` is the time of the request.
     Fetched {
         sent: Now,
         start: Offset,
@@ -101,26 +101,28 @@ pub struct PartitionCopy {
     view: CopyView,
     phase: Phase,
     leader: Option<SourceLeader>,
-    /// Rises whenever responses to earlier requests become invalid.
+    /// Incremented whenever responses to earlier requests become invalid.
     generation: u64,
     source_start: Offset,
     source_end: Offset,
     error: Option<CopyError>,
     retry_at: MonotonicTime,
-    /// The source's last response to this leader, or else the start of the leadership.
+    /// The time of the source's last response to this leader, or the start of the leadership if there was none.
     responded_at: MonotonicTime,
     has_responded: bool,
     /// When the last successful fetch was sent.
     observed_at: MonotonicTime,
-    /// The last append or change of the mirror state.
+    /// The time of the last append or change of the mirror state.
     changed_at: MonotonicTime,
-    /// The log end, and since when the source has reported records after it.
+    /// The log end offset, and the time since which the source has reported records after that offset.
     behind_since: Option<(Offset, MonotonicTime)>,
-    /// The log end before the last append. Fetching waits for its commit, which bounds the memory.
+    /// The log end offset before the last append. The next fetch waits until this offset is committed, which limits
+    /// memory usage.
     must_commit: Offset,
     /// See `Mirror::complete_at`.
     complete_at: WallTime,
-    /// A past high watermark of the source. Its time becomes `complete_at` when the copy reaches it.
+    /// A past high watermark of the source, and its time. The time becomes `complete_at` when the copy reaches that
+    /// high watermark.
     milestone: Option<(Offset, WallTime)>,
 }
 
@@ -219,7 +221,7 @@ impl PartitionCopy {
         }
     }
 
-    /// The replica applies metadata earlier than this state machine.
+    /// Whether the replica and this state machine have the same epochs. The replica applies new metadata first.
     fn is_current(&self, log: &MirrorLog) -> bool {
         (log.leader_epoch, log.mirror_epoch) == (self.view.leader_epoch, self.view.mirror_epoch)
     }
@@ -237,7 +239,7 @@ impl PartitionCopy {
         }
     }
 
-    /// Handles the outcome of a request that it [`expects`](Self::expects).
+    /// Handles the outcome of a request for which [`expects`](Self::expects) is true.
     pub fn step(&mut self, now: Now, log: &MirrorLog, event: CopyEvent) -> Vec<MirrorChange> {
         let stepped = match event {
             CopyEvent::Error(error) => {
@@ -258,7 +260,8 @@ impl PartitionCopy {
                 };
                 Ok(Vec::new())
             }
-            // A new leader may know an old high watermark. Only ListOffsets waits for the current one (KIP-207).
+            // A new source leader may report a stale high watermark. Only ListOffsets waits for the current one
+            // (KIP-207).
             CopyEvent::Fetched { end, .. } if end < log.end => {
                 Ok(self.step(now, log, CopyEvent::Error(CopyError::SourceBehind)))
             }
@@ -268,13 +271,13 @@ impl PartitionCopy {
                 self.has_responded = true;
                 let earlier = self.behind_since.filter(|(offset, _)| *offset == log.end);
                 self.behind_since = (end > log.end).then(|| earlier.unwrap_or((log.end, now.monotonic)));
-                self.fetched(now, sent.wall, log, batches)
+                self.handle_fetched(now, sent.wall, log, batches)
             }
         };
         stepped.map_err(|failure| self.phase = Phase::Failed(failure)).unwrap_or_default()
     }
 
-    fn fetched(
+    fn handle_fetched(
         &mut self,
         now: Now,
         sent: WallTime,
@@ -294,7 +297,7 @@ impl PartitionCopy {
                     return Ok(Vec::from_iter(self.view.state.copies().then_some(change)));
                 }
             }
-            (Phase::Comparing(ours), Some(theirs)) if !agree(&ours, theirs.header(), self.view.is_compacted) => {
+            (Phase::Comparing(ours), Some(theirs)) if !logs_agree(&ours, theirs.header(), self.view.is_compacted) => {
                 return Err(CopyFailure::Diverged);
             }
             (Phase::Comparing(_), Some(_)) | (Phase::Copying, _) => {}
@@ -329,14 +332,15 @@ impl PartitionCopy {
         if self.source_start > self.view.offsets.source_start { self.source_start } else { 0 }
     }
 
-    /// Whether this cluster has removed records that the source has, while the topic was writable.
+    /// Whether this cluster removed records, while the topic was writable, that the source still has.
     fn lacks_records(&self, log: &MirrorLog) -> bool {
         let MirrorOffsets { needed_from, source_start, .. } = self.view.offsets;
         // A source with a start position could not replace all compacted records.
         log.start > needed_from || (log.was_compacted && source_start == 0)
     }
 
-    /// An adoption changes no log, so a log that lacks records needs a rewind.
+    /// Fails the adoption of a log that lacks records. Such a log needs a rewind, because an adoption never changes a
+    /// log.
     pub fn adoption_failure(&self, log: &MirrorLog) -> Option<CopyFailure> {
         let is_checked = self.view.state == LinkState::Adopting && self.view.offsets.common_end > 0;
         (is_checked && self.lacks_records(log)).then_some(CopyFailure::Diverged)
@@ -345,7 +349,7 @@ impl PartitionCopy {
     /// The truncation that a rewind still needs.
     pub fn rewind(&self, log: &MirrorLog) -> Option<MirrorChange> {
         let common_end = self.view.offsets.common_end;
-        // A log only grows at its end, so it is emptied.
+        // A log that lacks older records is emptied, because records can only be added at its end.
         let to = if self.lacks_records(log) { 0 } else { common_end };
         let is_due = self.view.state == LinkState::Truncating && self.failure().is_none() && self.is_current(log);
         (is_due && log.end > to).then_some(MirrorChange::Rewind { common_end, to })
@@ -387,7 +391,7 @@ impl PartitionCopy {
         })
     }
 
-    /// Fills in what the leader knows. `log` is `None` while the replica does not serve.
+    /// Fills in `status` from the leader's state. `log` is `None` while the replica is not serving.
     pub fn describe(&self, now: MonotonicTime, log: Option<&MirrorLog>, status: &mut DescribedMirrorPartition) {
         let age = now.since(self.responded_at);
         (status.source_end_offset, status.complete_at_ms) = (self.source_end, self.complete_at.0);

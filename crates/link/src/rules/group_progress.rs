@@ -7,7 +7,7 @@ use raftsman_types::Offset;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GroupProgress {
     pub offset: Offset,
-    /// The first and the next offset of each later range, in order. `None` if they are unknown.
+    /// The start and exclusive end offset of each later range, in order. `None` if the ranges are unknown.
     pub finished_bounds: Option<Vec<Offset>>,
 }
 
@@ -25,17 +25,18 @@ impl GroupProgress {
     }
 
     /// The offset that the group would have if it had finished its records in order. Links compare groups by this
-    /// number, because one waiting record keeps a share group's start offset from advancing.
+    /// number, because a single unfinished record keeps a share group's start offset from advancing.
     pub fn position(&self) -> Offset {
         self.finished().fold(self.offset, |sum, range| sum.saturating_add(range.end.saturating_sub(range.start)))
     }
 
-    /// Whether both skip the same records. Unknown ranges count as unfinished.
+    /// Whether both values skip the same records. Unknown ranges are treated as unfinished.
     pub fn matches(&self, other: &GroupProgress) -> bool {
         self.offset == other.offset && self.finished().eq(other.finished())
     }
 
-    /// The progress in a log with only these offsets. Other records will get the later offsets.
+    /// The progress, clamped to the offset range `log`. Later offsets are dropped, because they will be assigned to
+    /// other records.
     #[must_use]
     pub fn within(&self, log: Range<Offset>) -> GroupProgress {
         let mut offset = self.offset.max(log.start).min(log.end);

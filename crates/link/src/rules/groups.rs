@@ -1,23 +1,24 @@
-//! What it means if a group's offset is further in this cluster than in the source.
+//! Classifies a group offset that is higher in this cluster than in the source.
 
 /// How a group's offset for one partition compares with the source's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     Following,
-    /// Further here, but not seen to overtake the source after the link had promoted a topic.
+    /// Higher in this cluster, but not seen to overtake the source after the link had promoted a topic.
     Ahead,
-    /// Further here, because the application has moved to this cluster.
+    /// Higher in this cluster, because the application has moved here.
     Moved,
-    /// Further here, but the group has also committed in the source since.
+    /// Higher in this cluster, but the group has since committed in the source too.
     RunsInBoth,
-    /// Further here after a rewind, and not known to have moved before the failover.
+    /// Higher in this cluster after a rewind, and not known to have moved before the failover.
     LeftOver,
 }
 
 /// What the link coordinator knows about one offset of a group in a round.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Evidence {
-    /// `None` if this link coordinator has never compared the offset, and the metadata does not list it as moved.
+    /// The previous standing. `None` if this link coordinator has never compared the offset, and the metadata does not
+    /// list the offset as moved.
     pub before: Option<Standing>,
     /// Whether the link has promoted a topic, so that applications are expected to run in this cluster.
     pub is_migrating: bool,
@@ -33,7 +34,7 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Whether the source's offset replaces one that is further here.
+    /// Whether the source's offset replaces a higher offset in this cluster.
     pub fn is_replaced(self) -> bool {
         if !self.is_migrating {
             return self.is_restarted || self.has_source_changed;
@@ -41,14 +42,14 @@ impl Evidence {
         self.is_restarted && (self.was_promoted || (self.before == Some(Standing::Following) && !self.has_group_moved))
     }
 
-    /// The standing of an offset that stays further here.
+    /// The standing of an offset that remains higher in this cluster.
     pub fn standing(self) -> Standing {
         match self.before {
             Some(Standing::LeftOver) => Standing::LeftOver,
             _ if self.is_restarted && (self.is_replaced() || !self.has_group_moved) => Standing::LeftOver,
             _ if self.has_source_changed || self.before == Some(Standing::RunsInBoth) => Standing::RunsInBoth,
             _ if !self.is_migrating => Standing::Ahead,
-            // The operator could not accept a problem at such a metadata version.
+            // At this metadata version, the operator would have no way to accept the problem.
             _ if !self.stores_moves => Standing::Moved,
             Some(Standing::Following | Standing::Moved) => Standing::Moved,
             None if self.has_group_moved => Standing::Moved,

@@ -8,8 +8,8 @@ const TOPICS_PER_PAGE: usize = 2_000;
 /// A quarter of the controller's limit for a request.
 const BYTES_PER_PAGE: usize = 2 << 20;
 
-/// At least one page. Only the first has the ACLs and quotas. Every page has the updates, because an
-/// update can need its source topic, and has no effect when it is repeated.
+/// Splits `sync` into one or more pages. Only the first page has the ACLs and quotas. Every page has the updates,
+/// because an update can need its source topic, and updates are idempotent.
 pub fn pages(mut sync: LinkSync) -> Vec<LinkSync> {
     let topics = std::mem::take(&mut sync.topics);
     let (acls, quotas) = (sync.acls.take(), std::mem::take(&mut sync.quotas));

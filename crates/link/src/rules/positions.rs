@@ -18,13 +18,14 @@ pub fn may_rewind(image: &MetadataImage, name: &str) -> bool {
     image.topic_ids.get(name).is_some_and(|id| image.read_only_mirror(*id).is_none_or(|it| is_joining(it.state)))
 }
 
-/// A compacted topic holds state, which would be wrong without its older records.
-pub fn may_start_late(source: &SourceTopic) -> bool {
+/// Whether a copy of the topic may begin at a start position. A compacted topic or the schemas topic holds state, which
+/// would be wrong without its older records.
+pub fn allows_start_position(source: &SourceTopic) -> bool {
     source.name != SCHEMAS_TOPIC && !setting(source, topic::CLEANUP_POLICY.name()).contains("compact")
 }
 
-/// Where the records begin that `retention.ms` still keeps. Each cluster deletes the older ones when it
-/// can, so their absence is no reason to copy a partition again.
+/// The position of the oldest record that `retention.ms` still retains. Each cluster deletes older records at its own
+/// pace, so their absence is not a reason to copy a partition again.
 pub fn first_unexpired(source: &SourceTopic, now: WallTime) -> OffsetAt {
     let expires = setting(source, topic::CLEANUP_POLICY.name()).contains("delete");
     match setting(source, topic::RETENTION_MS.name()).parse::<i64>() {
@@ -52,7 +53,7 @@ mod tests {
             let configs = [("cleanup.policy", policy), ("retention.ms", retention_ms)];
             let configs = configs.map(|(key, value)| SourceConfig { key: key.into(), value: value.into() }).into();
             let source = SourceTopic { name: name.into(), configs, ..Default::default() };
-            assert_eq!((may_start_late(&source), first_unexpired(&source, WallTime(100))), (is_late, first));
+            assert_eq!((allows_start_position(&source), first_unexpired(&source, WallTime(100))), (is_late, first));
         }
     }
 }

@@ -42,8 +42,8 @@ fn complete_at_ms(reports: &[Report]) -> i64 {
     reports.iter().map(|report| report.complete_at_ms).min().unwrap_or(0)
 }
 
-/// The next step, if it needs nothing from the source cluster. Leaving `Sealing` for `Promoted`, and
-/// leaving `Recopying`, do need it.
+/// The next update of a mirror topic, if it needs nothing from the source cluster. The transitions from `Sealing` to
+/// `Promoted` and out of `Recopying` do need the source.
 pub fn local_step(
     topic_id: TopicId,
     mirror: &Mirror,

@@ -1,4 +1,4 @@
-//! When the topics of a promotion become writable: all together, and only if nothing is missing.
+//! Decides when the topics of a promotion become writable: all together, and only if nothing is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ pub struct Promotions<'a> {
     pub image: &'a MetadataImage,
     pub link: &'a Link,
     pub survey: &'a Survey,
-    /// From before and after the copy of the group offsets.
+    /// The leaders' reports from before and after the group offsets were copied.
     pub reports: [&'a DescribedLink; 2],
     /// Whether the round has added mirror topics, which `image` lacks.
     pub has_new_topics: bool,

@@ -17,12 +17,12 @@ pub const SCHEMAS_TOPIC: &str = "_schemas";
 const REPARTITION_SUFFIXES: [&str; 3] =
     ["-repartition", "-subscription-registration-topic", "-subscription-response-topic"];
 
-/// DescribeConfigs reports this source for a topic's own settings.
+/// The `config_source` that DescribeConfigs reports for a topic-level override.
 const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 
-/// These are copied even if the source topic inherits them, because the brokers' defaults may differ.
-/// The values keep all records, and apply if the source reports no usable value.
-const EFFECTIVE: [(&str, Option<&str>); 8] = [
+/// The settings that are copied even if the source topic inherits them, because the two clusters' defaults may differ.
+/// The fallback values retain all records, and apply if the source reports no usable value.
+const EFFECTIVE_SETTINGS: [(&str, Option<&str>); 8] = [
     (topic::CLEANUP_POLICY.name(), Some("delete")),
     (topic::RETENTION_MS.name(), Some("-1")),
     (topic::RETENTION_BYTES.name(), Some("-1")),
@@ -56,7 +56,7 @@ impl Selection {
         })
     }
 
-    /// Whether the topic is in scope. An excluded topic is.
+    /// Whether the topic is in scope. An excluded topic is still in scope.
     pub fn has_topic(&self, name: &str) -> bool {
         match name {
             SCHEMAS_TOPIC => !self.skips_schemas,
@@ -88,7 +88,7 @@ pub fn copied_settings(
     let (mut copied, mut skipped) = (Vec::<SourceConfig>::new(), Vec::new());
     for entry in source {
         let is_relevant =
-            entry.config_source == DYNAMIC_TOPIC_CONFIG || EFFECTIVE.iter().any(|(key, _)| entry.name == *key);
+            entry.config_source == DYNAMIC_TOPIC_CONFIG || EFFECTIVE_SETTINGS.iter().any(|(key, _)| entry.name == *key);
         let Some(value) = entry.value.as_deref().filter(|_| is_relevant) else { continue };
         let value = retention::normalized(&entry.name, value);
         if Mirror::follows_setting(&entry.name) && TopicConfig::validate(&entry.name, value).is_ok() {
@@ -97,11 +97,11 @@ pub fn copied_settings(
             skipped.push(format!("{}={value}", entry.name));
         }
     }
-    // Without a known policy, a retention could delete the records of a compacted topic.
+    // If the cleanup policy is unknown, retention limits could delete the records of a compacted topic.
     if !copied.iter().any(|it| it.key == topic::CLEANUP_POLICY.name()) {
         copied.retain(|it| !it.key.starts_with("retention."));
     }
-    for (key, fallback) in EFFECTIVE {
+    for (key, fallback) in EFFECTIVE_SETTINGS {
         let missing = fallback.filter(|_| !copied.iter().any(|it| it.key == key));
         copied.extend(missing.map(|value| SourceConfig { key: key.into(), value: value.into() }));
     }

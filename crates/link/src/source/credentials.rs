@@ -24,12 +24,13 @@ use crate::rules::note;
 const REFERENCES: &str = SourceProperties::REFERENCES;
 
 /// The only property of an encrypted link: the nonce and the AES-256-GCM ciphertext, in Base64.
-const ENCRYPTED: &str = "raftsman.encrypted";
+const ENCRYPTED_PROPERTY: &str = "raftsman.encrypted";
 
 /// The key is derived without stretching, so the secret has to be long.
 const MIN_SECRET_CHARS: usize = 32;
 
-/// A reference to any other variable could send a broker's own secrets to the source.
+/// The required prefix of referenced environment variables. A reference to any other variable could send a broker's own
+/// secrets to the source.
 const VARIABLE_PREFIX: &str = "LINK_";
 
 /// The broker settings with which links protect and find their credentials.
@@ -44,7 +45,8 @@ pub struct CredentialSettings {
 }
 
 impl CredentialSettings {
-    /// Encrypts the properties of a `create` or `update` request. Without a key, returns a warning about their secrets.
+    /// Encrypts the properties of a `create` or `update` request if they contain secrets. If no key is configured,
+    /// returns a warning about the secrets instead.
     pub(crate) fn protect(
         &self,
         image: &MetadataImage,
@@ -72,24 +74,24 @@ impl CredentialSettings {
         if secret.chars().count() < MIN_SECRET_CHARS {
             return Err(SettingsError::ShortKey { min_chars: MIN_SECRET_CHARS });
         }
-        // A new nonce would make an unchanged link look changed.
-        let stored = image.links.get(name).and_then(|link| link.settings.properties.0.get(ENCRYPTED));
+        // The stored ciphertext is reused, because a new nonce would make an unchanged link look changed.
+        let stored = image.links.get(name).and_then(|link| link.settings.properties.0.get(ENCRYPTED_PROPERTY));
         let value = match stored.filter(|stored| decrypt(secret, name, stored).as_ref() == Some(&properties)) {
             Some(stored) => stored.clone(),
             None => encrypt(secret, name, &properties).ok_or(SettingsError::Encryption)?,
         };
-        request.properties = vec![LinkProperty { key: ENCRYPTED.into(), value: value.into() }];
+        request.properties = vec![LinkProperty { key: ENCRYPTED_PROPERTY.into(), value: value.into() }];
         Ok(None)
     }
 
-    /// Decrypts stored properties, and resolves their references. The redaction hides their values in messages. Reads
-    /// files, and so blocks.
+    /// Decrypts stored properties, and resolves their references. The returned redaction hides the values in messages.
+    /// Blocks on file I/O.
     pub(super) fn open(
         &self,
         link: &str,
         stored: &SourceProperties,
     ) -> Result<(SourceProperties, Redaction), SettingsError> {
-        let mut properties = match stored.0.get(ENCRYPTED) {
+        let mut properties = match stored.0.get(ENCRYPTED_PROPERTY) {
             None => stored.0.clone(),
             Some(text) => {
                 let mut secrets = self.key.iter().chain(&self.old_key);
@@ -140,11 +142,11 @@ fn secret_keys(properties: &BTreeMap<String, String>) -> Vec<&str> {
 }
 
 fn derive_key(secret: &str) -> Option<LessSafeKey> {
-    let material = Salt::new(HKDF_SHA256, ENCRYPTED.as_bytes()).extract(secret.as_bytes());
+    let material = Salt::new(HKDF_SHA256, ENCRYPTED_PROPERTY.as_bytes()).extract(secret.as_bytes());
     Some(LessSafeKey::new(material.expand(&[], &AES_256_GCM).ok()?.into()))
 }
 
-/// The link's name is authenticated, so that the ciphertext is of no use to another link.
+/// The link's name is authenticated as associated data, so that another link cannot use the ciphertext.
 fn encrypt(secret: &str, link: &str, properties: &BTreeMap<String, String>) -> Option<String> {
     let (mut nonce, mut bytes) = ([0; NONCE_LEN], serde_json::to_vec(properties).ok()?);
     SystemRandom::new().fill(&mut nonce).ok()?;
@@ -177,7 +179,9 @@ mod tests {
         let open = |key: &str, old_key: &str, link: &str, text: &str| {
             let settings =
                 CredentialSettings { config_dir: None, key: Some(key.into()), old_key: Some(old_key.into()) };
-            settings.open(link, &SourceProperties(properties(&[(ENCRYPTED, text)]))).map(|(opened, _)| opened.0)
+            settings
+                .open(link, &SourceProperties(properties(&[(ENCRYPTED_PROPERTY, text)])))
+                .map(|(opened, _)| opened.0)
         };
         assert_eq!(open("first", "other", "east", &text).unwrap(), clear);
         assert_eq!(open("second", "first", "east", &text).unwrap(), clear);

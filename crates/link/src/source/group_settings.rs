@@ -15,15 +15,16 @@ use super::survey::{DESCRIBE_CONFIGS_VERSION, RESOURCES_PER_REQUEST};
 use crate::error::SourceError;
 use crate::rules::note;
 
-const DENIED: &str = "Group settings are not copied: grant the link's user DescribeConfigs on the source's group.";
+const DENIED_MESSAGE: &str =
+    "Group settings are not copied: grant the link's user DescribeConfigs on the source's group.";
 
 impl Source {
     pub async fn is_raftsman(&self) -> Result<bool, SourceError> {
         Ok(self.client.describe_features().await?.features.contains_key(RAFTSMAN_METADATA_VERSION))
     }
 
-    /// The selected groups that have settings, also those that have never had a member. `None` unless the link's user
-    /// has DescribeConfigs on the cluster.
+    /// The selected groups that have settings, including groups that have never had a member. `None` unless the link's
+    /// user has DescribeConfigs on the cluster.
     pub async fn configured_groups(&self) -> Result<Option<Vec<Str>>, SourceError> {
         let ids = match self.client.list_config_resources(ResourceKind::Group).await {
             Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Ok(None),
@@ -33,7 +34,7 @@ impl Source {
         Ok(Some(selected.map(Str::from).collect()))
     }
 
-    /// The groups' own share settings. A group whose settings the link may not read gets a note instead.
+    /// The share settings that each group overrides. A group whose settings the link may not read gets a note instead.
     pub async fn group_settings(
         &self,
         ids: BTreeSet<Str>,
@@ -57,7 +58,7 @@ impl Source {
                 match ErrorCode::from_code(result.error_code) {
                     ErrorCode::None => groups.push((result.resource_name.detached(), settings)),
                     ErrorCode::GroupAuthorizationFailed => {
-                        notes.push(note(NoteKind::GroupSettings, &result.resource_name, DENIED));
+                        notes.push(note(NoteKind::GroupSettings, &result.resource_name, DENIED_MESSAGE));
                     }
                     code => return Err(SourceError::Rejected { code }),
                 }

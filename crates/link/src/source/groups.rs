@@ -40,7 +40,7 @@ pub(crate) struct SourceOffset {
 }
 
 impl Source {
-    /// The selected groups of all brokers that respond. Each other broker gets a note.
+    /// The selected groups of all brokers that respond. Each broker that fails to respond gets a note.
     pub async fn groups(
         &self,
         require_stable: bool,
@@ -109,7 +109,7 @@ impl Source {
     }
 }
 
-/// Includes each offset's metadata, in which Kafka Streams keeps its stream time.
+/// A group's committed offsets with their metadata, in which Kafka Streams keeps its stream time.
 async fn committed_offsets(
     connection: &Connection,
     group_id: &Str,

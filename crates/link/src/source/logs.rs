@@ -10,7 +10,7 @@ use super::Source;
 use crate::error::SourceError;
 
 impl Source {
-    /// Adds the `logs` of each topic. `first_wanted` says where the records that matter begin.
+    /// Fills in the `logs` of each topic. `first_wanted` returns the position of the first record that is needed.
     pub async fn add_logs(
         &self,
         topics: &mut [&mut SourceTopic],
@@ -21,7 +21,8 @@ impl Source {
             all.extend(partitions(topic));
             by_time.entry(first_wanted(topic).timestamp()).or_default().extend(partitions(topic));
         }
-        // The ends are read before the times, so that no later record is left out if a time has no record.
+        // The end offsets are read before the timestamp lookups. If a lookup finds no record, the end offset is used
+        // instead, and must not skip records that arrived after the lookup.
         let starts = self.offsets(all.clone(), OffsetAt::Earliest).await?;
         let (ends, mut firsts) = (self.offsets(all, OffsetAt::Latest).await?, BTreeMap::new());
         for (timestamp, partitions) in by_time {
@@ -38,7 +39,7 @@ impl Source {
         Ok(())
     }
 
-    /// Leaves out the partitions without a matching record.
+    /// Lists the partitions' offsets. Partitions without a matching record are omitted.
     pub(super) async fn offsets(
         &self,
         partitions: Vec<TopicPartition>,

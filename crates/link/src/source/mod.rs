@@ -23,7 +23,7 @@ use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopi
 
 pub use self::credentials::CredentialSettings;
 pub(crate) use self::groups::{SourceGroup, SourceOffset};
-pub(crate) use self::properties::is_used;
+pub(crate) use self::properties::is_used_property;
 use crate::error::{SettingsError, SourceError};
 use crate::rules::topics::Selection;
 use crate::running::{LinkHost, RunningLink, blocking};
@@ -35,14 +35,14 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Source {
     pub client: Client,
     pub selection: Selection,
-    /// Whether this cluster can take the finished records and the settings of share groups.
+    /// Whether this cluster's metadata version supports copying the finished records and the settings of share groups.
     pub copies_queues: bool,
     /// `None` while a link is being created.
     cluster_id: Option<Arc<str>>,
     addresses: Arc<Mutex<Vec<String>>>,
 }
 
-/// Reads the link's keystores and referenced secrets again.
+/// Builds the client options. Each call reloads the link's keystores and referenced secrets.
 pub(crate) async fn client_options(
     host: &LinkHost,
     name: &str,
@@ -60,8 +60,8 @@ impl Source {
         Ok(Source { client, selection, copies_queues, cluster_id: None, addresses: Arc::default() })
     }
 
-    /// The `kept` client, or a new one.
-    pub async fn of(link: &RunningLink, kept: Option<Source>) -> Result<Source, SourceError> {
+    /// Returns `kept` if present, and otherwise connects to the source.
+    pub async fn reuse_or_connect(link: &RunningLink, kept: Option<Source>) -> Result<Source, SourceError> {
         if let Some(kept) = kept {
             return Ok(Source { copies_queues: features::links_copy_queues(&link.host.image()), ..kept });
         }
@@ -74,7 +74,7 @@ impl Source {
         Ok(Source { cluster_id: Some(link.link.source_cluster_id.clone()), addresses, ..source })
     }
 
-    /// The named topics, or all topics.
+    /// The metadata of the named topics, or of all topics if `names` is `None`.
     pub async fn metadata(
         &self,
         names: Option<Vec<Str>>,

@@ -17,7 +17,7 @@ const REQUEST_TIMEOUT: &str = "request.timeout.ms";
 const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
 
 /// Whether a property has an effect. Other properties are not stored.
-pub(crate) fn is_used(key: &str) -> bool {
+pub(crate) fn is_used_property(key: &str) -> bool {
     key.starts_with("ssl.")
         || key.starts_with("sasl.")
         || ClientOptions::NODE_CHECK_PROPERTIES.iter().any(|(name, ..)| *name == key)
@@ -25,7 +25,7 @@ pub(crate) fn is_used(key: &str) -> bool {
             .contains(&key)
 }
 
-/// Reads keystores, and so blocks.
+/// Blocks on file I/O, because it reads keystores.
 pub(super) fn client_options(
     link: &str,
     stored: &SourceProperties,
@@ -59,7 +59,8 @@ pub(super) fn client_options(
     })
 }
 
-/// Without a login module of its own, the link would send the credentials in the broker's JAAS file.
+/// The link's JAAS configuration. Without its own login module, the link would send the credentials from the broker's
+/// JAAS file.
 fn login_module(properties: &SourceProperties) -> Result<&str, SettingsError> {
     let text = |key: &str| properties.0.get(key).map_or("", |value| value.trim());
     let needs_password = text("security.protocol").to_ascii_uppercase().starts_with("SASL")
@@ -71,8 +72,8 @@ fn login_module(properties: &SourceProperties) -> Result<&str, SettingsError> {
     }
 }
 
-/// A file must be below `config_dir`. Otherwise a link could send any file of the broker as a token, or
-/// authenticate with the broker's key.
+/// Whether a property names no file, or a file below `config_dir`. Without this restriction, a link could send any of
+/// the broker's files as a token, or authenticate with the broker's key.
 fn is_allowed(key: &str, value: &str, config_dir: Option<&Path>) -> bool {
     let path = match value.trim().strip_prefix("file:") {
         Some(url) if key.ends_with(".url") => url.strip_prefix("//").unwrap_or(url).replace("%20", " "),

@@ -7,18 +7,19 @@ use raftsman_net::Redaction;
 use raftsman_settings::node::SASL_JAAS_CONFIG;
 use raftsman_settings::syntax::jaas;
 
-/// The endings of the keys whose values are free text that a message may quote. Passwords are never quoted, and
-/// replacing one that is also a word of a message would reveal it.
-const QUOTED_KEYS: [&str; 7] = ["username", "clientid", "client.id", "scope", "_sub", ".url", ".location"];
+/// The suffixes of the keys whose values are free text that a message may quote. Passwords are not included: they are
+/// never quoted, and redacting a password that is also a word of a message would reveal it.
+const QUOTED_KEY_SUFFIXES: [&str; 7] = ["username", "clientid", "client.id", "scope", "_sub", ".url", ".location"];
 
-/// Replaces each such value, also in the options of the login module, with its key in angle brackets.
+/// Builds a redaction that replaces the value of each key in [`QUOTED_KEY_SUFFIXES`] with the key in angle brackets.
+/// The options of the login module are included.
 pub(super) fn hide_values(properties: &BTreeMap<String, String>) -> Redaction {
     let modules = properties.get(SASL_JAAS_CONFIG.name()).and_then(|text| jaas::parse(text).ok()).unwrap_or_default();
     let security = properties.iter().filter(|(key, _)| key.starts_with("sasl.") || key.starts_with("ssl."));
     let mut redaction = Redaction::default();
     for (key, value) in security.chain(modules.iter().flat_map(|module| &module.options)) {
         let lowercase = key.to_ascii_lowercase();
-        if !QUOTED_KEYS.iter().any(|ending| lowercase.ends_with(ending)) {
+        if !QUOTED_KEY_SUFFIXES.iter().any(|ending| lowercase.ends_with(ending)) {
             continue;
         }
         let placeholder = format!("<{key}>");
@@ -30,7 +31,7 @@ pub(super) fn hide_values(properties: &BTreeMap<String, String>) -> Redaction {
     redaction
 }
 
-/// A message may have only the host of a URL, or the decoded path of a file.
+/// The parts of a URL that a message may quote separately, such as the host or the decoded path of a file.
 fn url_parts(url: &str) -> Vec<String> {
     if let Some(path) = url.strip_prefix("file:") {
         return vec![path.strip_prefix("//").unwrap_or(path).replace("%20", " ")];

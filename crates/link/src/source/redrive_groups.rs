@@ -1,5 +1,6 @@
-//! Finds the groups of `raftsman queues redrive` that the source does not have yet. A redrive needs a writable queue, so
-//! their offsets here come from a drill. A rewind removes these offsets, which would hide dead letters.
+//! Finds the groups of `raftsman queues redrive` that the source does not have yet. A redrive needs a writable queue,
+//! so the offsets of these groups in this cluster come from a failover drill. A rewind removes the offsets, because
+//! they would hide dead letters.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,8 @@ impl Source {
         Ok(groups)
     }
 
-    /// The source also leaves a group out of its list if the link's user may not describe the group.
+    /// Whether the group is confirmed to have no offsets in the source. Its absence from the list is not enough,
+    /// because the source also omits groups that the link's user may not describe.
     async fn has_no_share_offsets(&self, id: &str) -> Result<bool, SourceError> {
         match self.client.share_partitions(id, false).await {
             Ok(partitions) => Ok(partitions.values().all(|it| it.start_offset < 0)),

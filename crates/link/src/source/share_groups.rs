@@ -1,8 +1,8 @@
-//! Finds out where a share group continues.
+//! Determines the offsets at which a share group resumes.
 //!
-//! The start offset that Kafka stores trails the last acknowledgement. The lag does not (KIP-1226), but
-//! it only counts the acknowledged records. The share coordinator knows which ones they are. Raftsman
-//! reports them together with the start offset.
+//! The start offset that Kafka stores lags behind the last acknowledgement. The reported lag is current (KIP-1226), but
+//! gives only the number of acknowledged records. The share coordinator knows which records they are. Raftsman reports
+//! these records together with the start offset.
 
 use std::time::Duration;
 
@@ -23,9 +23,9 @@ const FIND_COORDINATOR_VERSION: i16 = 6;
 const SHARE_KEY_TYPE: i8 = 2;
 
 /// The delivery states `Acknowledged` and `Archived`.
-const FINISHED: [i8; 2] = [2, 4];
+const FINISHED_STATES: [i8; 2] = [2, 4];
 
-/// A partition without a leader must not delay the rest of a round for longer.
+/// Limits how long a partition without a leader can delay the rest of a round.
 const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Source {
@@ -44,7 +44,8 @@ impl Source {
         let is_copied = |topic: &str| self.selection.has_topic(topic) && !self.selection.excludes_topic(topic);
         stored.retain(|at, it| it.lag >= 0 && is_copied(&at.topic));
         source.may_wait = stored.values().any(|it| it.may_wait);
-        // A lag of 0 proves something only about a log end that was read before it.
+        // The end offsets are read first, because a lag of 0 applies only to an end offset that was read before the
+        // lag.
         let ends = timeout(LIST_OFFSETS_TIMEOUT, self.offsets(stored.into_keys().collect(), OffsetAt::Latest)).await;
         let ends = ends.map_err(|_| SourceError::MissingGroupEndOffsets)??;
         let (mut offsets, mut redelivered) = (Vec::new(), 0);
@@ -65,7 +66,8 @@ impl Source {
         Ok(offsets)
     }
 
-    /// `None` unless the link's user has ClusterAction. With the stored `leader_epoch`, the request changes nothing.
+    /// Reads a partition's state from the share coordinator. `None` unless the link's user has ClusterAction. The
+    /// request has no side effects if `leader_epoch` is the stored epoch.
     async fn share_state(
         &self,
         group: &Str,
@@ -100,7 +102,7 @@ impl Source {
 
 fn first_unfinished(mut state: PartitionResult) -> Offset {
     state.state_batches.stable_sort_by_key(|batch| batch.first_offset);
-    let finished = state.state_batches.iter().filter(|batch| FINISHED.contains(&batch.delivery_state));
+    let finished = state.state_batches.iter().filter(|batch| FINISHED_STATES.contains(&batch.delivery_state));
     finished.fold(
         state.start_offset,
         |start, it| if it.first_offset <= start { start.max(it.last_offset + 1) } else { start },

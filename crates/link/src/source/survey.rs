@@ -28,7 +28,8 @@ impl Survey {
 }
 
 impl Source {
-    /// `mirrored` is sorted. Those topics are included even if the pattern no longer matches them.
+    /// Reads the selected topics and their settings. The `mirrored` topics, which must be sorted, are included even if
+    /// the pattern no longer matches them.
     pub async fn survey(&self, mirrored: &[Str], notes: &mut Vec<LinkNote>) -> Result<Survey, SourceError> {
         let all = self.metadata(None, false).await?;
         let mut survey = Survey { cluster_id: all.cluster_id.unwrap_or_default().detached(), ..Default::default() };
@@ -95,7 +96,8 @@ impl Source {
         Ok(())
     }
 
-    /// Adds the ACLs and quotas that the link copies. If the source rejects a request, earlier copies stay.
+    /// Adds the ACLs and quotas that the link copies. If the source rejects a request, the ACLs or quotas that were
+    /// copied earlier are kept.
     pub async fn add_access(
         &self,
         settings: &LinkSettings,

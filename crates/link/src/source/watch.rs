@@ -1,4 +1,4 @@
-//! Reads what the link's account needs to know about topics that the link does not copy.
+//! Reads the data that the link's account needs about topics that the link does not copy.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use super::Source;
 use crate::error::SourceError;
 use crate::rules::account::SourceEnds;
 
-/// A partition without a leader must not delay the rest of a round for longer.
+/// Limits how long a partition without a leader can delay the rest of a round.
 const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Source {
-    /// The result lacks the topics if their leaders do not respond in time.
+    /// The high watermarks of the topics' partitions. The result is empty if the leaders do not respond in time.
     pub async fn high_watermarks(&self, topics: Vec<&SourceTopic>) -> SourceEnds {
         let mut partitions = Vec::new();
         for topic in topics {
@@ -35,7 +35,8 @@ impl Source {
         ends
     }
 
-    /// The source's own links. None are known if it is not Raftsman, or does not show them to the link's user.
+    /// The source's own links. The list is empty if the source is not Raftsman, or if the link's user may not describe
+    /// them.
     pub async fn links(&self) -> Result<Vec<DescribedLink>, SourceError> {
         self.client.describe_links(None).await.or_else(|error| match error.code() {
             Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed) => Ok(Vec::new()),

@@ -7,10 +7,10 @@ use raftsman_types::Offset;
 use super::backup::INCOMPLETE;
 use super::{CopyError, Leader, Progress, Round};
 use crate::manifest::Manifest;
-use crate::piece::{Description, describe};
+use crate::piece::{PieceDescription, describe};
 
-/// A backlog is committed after this many pieces or this time, so that disks are freed meanwhile and
-/// retention has its turn.
+/// A backlog is committed after this many pieces or this much time, so that disk space is freed and retention runs
+/// while the rest is copied.
 const COMMIT_AFTER_PIECES: usize = 8;
 const COMMIT_AFTER_MS: i64 = 2000;
 
@@ -24,19 +24,18 @@ impl<L: Leader> Round<'_, L> {
         self.copy(self.log.start..upto).await
     }
 
-    /// Extends the remote log towards these offsets. Uploaded pieces are committed even if a later
-    /// one fails.
+    /// Extends the remote log towards the end of `wanted`. Uploaded pieces are committed even if a later upload fails.
     pub(super) async fn copy(&mut self, wanted: Range<Offset>) -> Result<Progress, CopyError> {
         let (from, mut log) = (self.local.start.max(self.log.next_offset()), self.log.clone());
         if from < wanted.end {
-            // Nothing is uploaded that could not be added to the manifest.
+            // Loads the manifest first, so that no piece is uploaded that could not be added to it.
             self.manifest().await?;
         }
         let mut copied = Manifest::default();
         let outcome = self.upload(&mut copied, from, wanted.end).await;
         let is_done = outcome == Ok(Progress::Done);
         if log.usage == RemoteLogUse::Backup && from > log.next_offset() {
-            // The log start has overtaken the backup.
+            // The local log start offset has passed the end of the backup.
             log.start = from;
             log.max_timestamp = if is_done { log.max_timestamp } else { INCOMPLETE };
         } else if is_done {
@@ -55,11 +54,12 @@ impl<L: Leader> Round<'_, L> {
         outcome
     }
 
-    /// Uploads some pieces and adds them to `copied`.
+    /// Uploads pieces until `upto` is reached or a commit is due, and adds them to `copied`.
     async fn upload(&mut self, copied: &mut Manifest, mut from: Offset, upto: Offset) -> Result<Progress, CopyError> {
         let began = self.leader.now();
         while let Some((described, chunks, _turn)) = self.read_piece(from, upto).await? {
-            // A removed record may be the tombstone of a copied key, or have its successor beyond `upto`.
+            // A record that compaction removed may be the tombstone of a copied key, or be superseded by a record
+            // beyond `upto`.
             if described.has_gaps && self.log.usage == RemoteLogUse::Backup {
                 self.replacement();
                 return Ok(Progress::More);
@@ -80,12 +80,12 @@ impl<L: Leader> Round<'_, L> {
         &self,
         from: Offset,
         upto: Offset,
-    ) -> Result<Option<(Description, Vec<Bytes>, L::Turn)>, CopyError> {
+    ) -> Result<Option<(PieceDescription, Vec<Bytes>, L::Turn)>, CopyError> {
         if from >= upto {
             return Ok(None);
         }
         let turn = self.leader.turn().await?;
-        // A piece expires as a whole, so it spans no more than a segment does.
+        // A piece expires as a whole, so it must not span more than one segment.
         let segment_end = self.local.uncopied.iter().map(|span| span.end).find(|end| (from + 1..upto).contains(end));
         let mut batches = self.leader.read(from, segment_end.unwrap_or(upto)).await?;
         if batches.chunks.is_empty() && segment_end.is_some() {
@@ -95,8 +95,13 @@ impl<L: Leader> Round<'_, L> {
         Ok(described.map(|described| (described, batches.chunks, turn)))
     }
 
-    /// The index is written second, so that retries do not use up the last space of a full bucket.
-    pub(super) async fn put_piece(&mut self, described: &Description, chunks: Vec<Bytes>) -> Result<(), CopyError> {
+    /// Uploads a piece's batches and then its index. In this order, retries do not use up the remaining space of nearly
+    /// full object storage.
+    pub(super) async fn put_piece(
+        &mut self,
+        described: &PieceDescription,
+        chunks: Vec<Bytes>,
+    ) -> Result<(), CopyError> {
         self.put(&described.piece.log_object(), chunks).await?;
         self.put(&described.piece.index_object(), vec![described.index.encode()]).await
     }

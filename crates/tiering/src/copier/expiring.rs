@@ -1,17 +1,17 @@
-//! Retention moves the start in the metadata first. Replicas delete segments when they see that, and
-//! objects go after `remote.delete.delay.ms`.
+//! Applies retention. The start offset advances in the metadata first. Replicas delete segments when they see the new
+//! start offset, and objects are deleted after `remote.delete.delay.ms`.
 
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_types::Offset;
 
-use super::deleting::Expired;
+use super::deleting::ExpiredPieces;
 use super::{CopyError, Leader, Round};
 use crate::object::load_page;
 use crate::policy::{Retention, Span};
 
 impl<L: Leader> Round<'_, L> {
-    /// Applies retention with the remote part as one span. This needs no manifest, so disks are
-    /// freed even while the bucket is down. Returns whether the start has moved.
+    /// Applies retention, treating the remote log as one span. This needs no manifest, so disk space is freed even
+    /// while object storage is unavailable. Returns whether retention required a later start offset.
     pub(super) async fn expire_without_bucket(&mut self) -> Result<bool, CopyError> {
         let RemoteLog { start, end, bytes, max_timestamp, .. } = self.log;
         let remote = (start < end).then_some(Span { end, bytes, newest_ms: max_timestamp, is_active: false });
@@ -25,7 +25,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(true)
     }
 
-    /// Retires the pieces below `start`, and those of a tiered log that its retention ends.
+    /// Retires the pieces below `start` and, in a tiered log, the pieces that exceed the retention limits.
     pub(super) async fn expire_pieces(&mut self, mut start: Offset) -> Result<(), CopyError> {
         let is_tiered = self.log.usage == RemoteLogUse::Tiered;
         let retention = if is_tiered { self.local.policy.retention } else { Retention::default() };
@@ -49,19 +49,19 @@ impl<L: Leader> Round<'_, L> {
                 manifest.retire_first(retired_at);
             } else if first.is_page {
                 let page = load_page(self.leader.bucket(), self.key(&first.page_object())).await?;
-                manifest.unfold(0, page, retired_at);
+                manifest.inline_page(0, page, retired_at);
             } else {
                 break;
             }
         }
         let committed = self.commit_manifest(manifest, RemoteLog { start, ..self.log.clone() }).await;
-        // A full bucket rejects the manifest. The committed start alone then releases the pieces.
+        // Full object storage rejects the new manifest. Committing only the start offset then releases the pieces.
         if matches!(committed, Err(CopyError::Bucket(_))) {
             if start > self.log.start {
                 self.commit(RemoteLog { start, ..self.log.clone() }).await?;
             }
             let (at, unused_since) = (self.leader.now(), self.leader.metadata_version());
-            self.copier.expired.get_or_insert(Expired { below: start, at, unused_since });
+            self.copier.expired.get_or_insert(ExpiredPieces { below: start, at, unused_since });
         }
         if let Some((from, reason)) = expired.filter(|_| self.log.start >= start) {
             self.leader.retention_applied(from..start, &reason);

@@ -6,17 +6,17 @@ use raftsman_types::{Offset, WallTime};
 
 use crate::{Aborted, Bucket, BucketError, ListedBackups, Policy, Span};
 
-/// A replica that leads in one epoch, as its [`Copier`](crate::Copier) uses it. Once that epoch is
-/// over for the replica, its futures fail with [`CopyError::Superseded`].
+/// The interface through which a [`Copier`](crate::Copier) uses the leader replica during one leader epoch. Once the
+/// epoch has ended for the replica, the futures fail with [`CopyError::Superseded`].
 pub trait Leader: Sync {
-    /// Held while a piece is in memory.
+    /// A memory permit, which is held while a piece is in memory.
     type Turn: Send;
 
     fn bucket(&self) -> &dyn Bucket;
 
     fn now(&self) -> WallTime;
 
-    /// Letters, digits and `-`, different in each call of any process that leads in this epoch.
+    /// A string of letters, digits and `-` that is unique across all calls by all processes that lead in this epoch.
     fn unique_name(&self) -> String;
 
     /// Waits until the broker has memory for one more piece.
@@ -24,27 +24,27 @@ pub trait Leader: Sync {
 
     fn local_log(&self) -> impl Future<Output = Result<LocalLog, CopyError>> + Send;
 
-    /// At least the version of the metadata from which the replica has its remote log.
+    /// A metadata version that is at least the one from which the replica took its remote log.
     fn metadata_version(&self) -> u64;
 
-    /// The result may be cached: newer backups protect no more than older ones.
+    /// The listed backups. The result may be cached, because newer backups protect no more objects than older ones.
     fn backups(&self) -> impl Future<Output = Result<ListedBackups, CopyError>> + Send;
 
-    /// While paused, no compaction of this replica begins. The pause ends with the leader epoch.
+    /// Prevents or allows the start of compactions on this replica. The pause ends with the leader epoch.
     fn pause_compaction(&self, is_paused: bool);
 
-    /// Reads the batches of one piece, from the one with `from` on. None reaches beyond `upto`,
+    /// Reads the batches for one piece, starting with the batch that contains `from`. No batch extends beyond `upto`,
     /// which is at most the last stable offset.
     fn read(&self, from: Offset, upto: Offset) -> impl Future<Output = Result<Batches, CopyError>> + Send;
 
-    /// Asks the controller, again and again if need be, until this replica's metadata shows the
-    /// change or that it can never apply. Returns the remote log that the metadata has then.
+    /// Sends the change to the controller, and retries until this replica's metadata shows that the change was applied
+    /// or can never apply. Returns the remote log in that metadata.
     fn commit(&self, change: RemoteLogChange) -> impl Future<Output = Result<Option<RemoteLog>, CopyError>> + Send;
 
-    /// Reports that retention has removed these offsets from a tiered log, because of this setting.
+    /// Reports that retention has removed `offsets` from a tiered log. `reason` names the setting that caused it.
     fn retention_applied(&self, offsets: Range<Offset>, reason: &str);
 
-    /// Empties the local log, which then starts at this offset.
+    /// Empties the local log, and sets its start offset to `start`.
     fn begin_download(&self, start: Offset) -> impl Future<Output = Result<(), CopyError>> + Send;
 
     fn append_downloaded(&self, batches: Bytes) -> impl Future<Output = Result<(), CopyError>> + Send;
@@ -63,11 +63,11 @@ pub struct LocalLog {
     pub high_watermark: Offset,
     pub last_stable_offset: Offset,
     pub bytes: u64,
-    /// The segments with records that are not copied, the first without its copied part.
+    /// The segments that have uncopied records. The first span excludes the part that is already copied.
     pub uncopied: Vec<Span>,
     /// False if the remote log has records that this log has lost or replaced.
     pub continues_remote: bool,
-    /// The end of this replica's last complete compaction.
+    /// The end offset of this replica's last complete compaction.
     pub compacted_upto: Offset,
     /// Changes whenever compaction replaces segments.
     pub swaps: u64,
@@ -75,9 +75,9 @@ pub struct LocalLog {
 
 #[derive(Debug, Default)]
 pub struct Batches {
-    /// Each has whole batches whose checksums match.
+    /// Each chunk consists of whole batches with valid checksums.
     pub chunks: Vec<Bytes>,
-    /// The aborted transactions with records among them, in any order and perhaps repeated.
+    /// The aborted transactions that have records in `chunks`, in any order and possibly duplicated.
     pub aborted: Vec<Aborted>,
 }
 
@@ -93,7 +93,7 @@ pub enum CopyError {
          recover them, or remove that directory from object storage to give them up"
     )]
     UnknownTieredRecords(String),
-    /// The replica no longer leads, or its log has changed under the round. Nothing is wrong.
+    /// The replica is no longer the leader, or its log changed during the round. This is not a fault.
     #[error("the partition has changed meanwhile")]
     Superseded,
 }

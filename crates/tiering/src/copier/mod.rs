@@ -1,6 +1,6 @@
-//! Copies a leader's log to object storage, in rounds. Each change is new objects first, and then
-//! one commit at the controller. A round may fail or be dropped at any point: the next one, on any
-//! broker, starts from what is committed.
+//! Copies a leader's log to object storage, in rounds. Each change first uploads new objects, and then makes one commit
+//! at the controller. A round may fail or be dropped at any point, because the next round, on any broker, starts from
+//! the committed state.
 
 mod backup;
 mod copying;
@@ -18,49 +18,49 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 pub use self::backup::is_incomplete;
 use self::backup::{INCOMPLETE, LastSwap, Replacement};
-use self::deleting::Expired;
+use self::deleting::ExpiredPieces;
 pub use self::leader::{Batches, CopyError, Leader, LocalLog};
-use crate::manifest::{Manifest, epoch_in, manifest_object, new_name};
+use crate::manifest::{Manifest, epoch_in_name, manifest_object, new_name};
 use crate::object::load_manifest;
 use crate::policy::Span;
 use crate::{BucketError, ObjectPrefix, StoredLog};
 
-/// The longest time that the upload and commit of a manifest are assumed to take. Without a limit, each new leader
-/// would restart the delay of retired objects.
+/// The assumed maximum time to upload and commit a manifest. Without this limit, each new leader would restart the
+/// deletion delay of retired objects.
 const MAX_COMMIT_MS: i64 = 600_000;
 
-/// What the leader of one partition remembers between rounds, for one leader epoch. Its size depends
-/// on the log's only while a backup is being replaced.
+/// The state that a partition's leader keeps between rounds, for one leader epoch. Its size depends on the size of the
+/// log only while a backup is being replaced.
 #[derive(Debug)]
 pub struct Copier {
     prefix: ObjectPrefix,
     leader_epoch: LeaderEpoch,
     began_at: WallTime,
-    digest: Option<Digest>,
+    digest: Option<ManifestDigest>,
     /// Objects that were retired until this time have been deleted.
     deleted_through_ms: i64,
-    /// Since when the object prefix may have objects that no manifest lists.
+    /// The time since which the object prefix may contain objects that no manifest lists.
     has_orphans_since: Option<WallTime>,
-    /// The number of the last backup interval, counted from 1970, whose copy is complete.
-    backed_up: Option<i64>,
-    /// A backup that takes several rounds: its interval and its offsets.
+    /// The index of the last backup interval whose copy is complete, counted from the Unix epoch.
+    backed_up_interval: Option<i64>,
+    /// The interval and offset range of the backup in progress, which may take several rounds.
     backup: Option<(i64, Range<Offset>)>,
     replacement: Option<Replacement>,
-    /// When the last replacement was committed, or else when this copier began.
+    /// When the last replacement was committed, or when this copier was created if there was none.
     replaced_at: WallTime,
     last_swap: Option<LastSwap>,
-    expired: Option<Expired>,
-    /// The committed manifest, and the metadata version and time at which this copier first read it.
+    expired: Option<ExpiredPieces>,
+    /// The name of the committed manifest, and the metadata version and time at which this copier first read it.
     first_read: Option<(Option<Arc<str>>, u64, WallTime)>,
-    /// The committed manifest, or an object that it lists, is lost or corrupt.
+    /// Whether the committed manifest, or an object that it lists, is missing or corrupt.
     is_corrupt: bool,
     /// Whether the object prefix has been searched for a manifest that is newer than the metadata.
     has_searched: bool,
 }
 
-/// Enough of a manifest to tell that a round need not load it.
+/// The cached parts of a manifest from which a round decides whether it has to load the manifest.
 #[derive(Debug)]
-struct Digest {
+struct ManifestDigest {
     manifest: Option<Arc<str>>,
     oldest: Option<Span>,
     /// `at_ms` and `unused_since` of the oldest retired object that is not deleted yet.
@@ -73,7 +73,7 @@ struct Digest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
     Done,
-    /// The next round has work, so it should follow at once.
+    /// More work remains, so the next round should start immediately.
     More,
 }
 
@@ -95,7 +95,7 @@ impl Copier {
             digest: None,
             deleted_through_ms: i64::MIN,
             has_orphans_since: Some(now),
-            backed_up: None,
+            backed_up_interval: None,
             backup: None,
             replacement: None,
             replaced_at: now,
@@ -119,7 +119,7 @@ impl Copier {
     /// Expires, copies and deletes what is due.
     ///
     /// # Errors
-    /// [`CopyError`]. What was committed before stays.
+    /// [`CopyError`]. Changes that were committed before the error remain.
     pub async fn round(&mut self, leader: &impl Leader) -> Result<Progress, CopyError> {
         let local = leader.local_log().await?;
         self.observe_swaps(&local, leader);
@@ -131,7 +131,7 @@ impl Copier {
         if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Corrupt { .. })) = outcome
             && !self.is_corrupt
         {
-            (self.is_corrupt, self.has_searched, self.backed_up) = (true, false, None);
+            (self.is_corrupt, self.has_searched, self.backed_up_interval) = (true, false, None);
         }
         leader.pause_compaction(self.replacement.is_some() && outcome.is_ok());
         outcome
@@ -166,19 +166,19 @@ impl<L: Leader> Round<'_, L> {
             (_, Tiered) if self.needs_replacement().await? => self.replace().await,
             (_, Tiered) => return self.change_usage(Tiered).await,
             _ if has_backups => self.back_up().await,
-            // Other brokers may have `backup.interval.ms`, and listed backups must stay restorable.
+            // Other brokers may have `backup.interval.ms` set, and listed backups must stay restorable.
             _ if self.leader.backups().await?.oldest_version.is_some() => {
                 self.mark_incomplete().await.map(|()| Progress::Done)
             }
             _ if self.copier.is_corrupt || self.digest().await?.oldest.is_some() => self.clear(self.local.start).await,
-            _ => return self.dissolve().await,
+            _ => return self.remove_remote_log().await,
         };
         match changed {
             Err(CopyError::Superseded) => return changed,
             Err(_) if has_backups && self.log.start >= self.log.end => self.mark_incomplete().await?,
             _ => {}
         }
-        // Also after a failure, because only deleting frees a full bucket.
+        // Deletion also runs after a failure, because nothing else frees space in full object storage.
         match (changed, self.delete_unused().await) {
             // A store that rejects deletions must not hold up copying. The last round reports the error.
             (Ok(Progress::More), Err(CopyError::Bucket(BucketError::Failed(_)))) => Ok(Progress::More),
@@ -186,7 +186,8 @@ impl<L: Leader> Round<'_, L> {
         }
     }
 
-    /// The metadata knows of an object prefix before it has objects, so that they go with the topic.
+    /// Commits an empty remote log. The metadata records an object prefix before the prefix has objects, so that the
+    /// objects are deleted with the topic.
     async fn create(&mut self, usage: RemoteLogUse) -> Result<Progress, CopyError> {
         let mut log = empty_log(usage, self.local.start);
         if self.local.start < self.local.end {
@@ -198,22 +199,22 @@ impl<L: Leader> Round<'_, L> {
 
     async fn expire_and_copy(&mut self) -> Result<Progress, CopyError> {
         let start = self.local.start.max(self.log.start);
-        // While the bucket has no record, clients take the local start for the log's.
+        // While the remote log is empty, clients see the local start offset as the log start offset.
         self.expire_pieces(if self.log.start < self.log.end { self.log.start } else { start }).await?;
         self.copy_tiered().await
     }
 
-    /// Records that clients could not read stay deleted, whichever way the usage changes.
+    /// Switches between tiering and backup. In both directions, records that clients could not read stay deleted.
     async fn change_usage(&mut self, usage: RemoteLogUse) -> Result<Progress, CopyError> {
         let start = self.local.start.max(self.log.start);
         self.commit(RemoteLog { usage, start, ..self.log.clone() }).await?;
         Ok(Progress::More)
     }
 
-    /// Retires all pieces, and leaves an empty remote log at this offset.
+    /// Retires all pieces, and leaves an empty remote log at `start`.
     async fn clear(&mut self, start: Offset) -> Result<Progress, CopyError> {
         if !self.copier.is_corrupt {
-            // This step also works if the bucket is full.
+            // Expiry works even if object storage is full.
             self.expire_pieces(self.log.start).await?;
         }
         let manifest = self.retire_everything().await?;
@@ -222,8 +223,9 @@ impl<L: Leader> Round<'_, L> {
         Ok(Progress::More)
     }
 
-    /// Empties the object prefix of a partition that is neither tiered nor backed up any more.
-    async fn dissolve(&mut self) -> Result<Progress, CopyError> {
+    /// Empties the object prefix of a partition that is no longer tiered or backed up, and then removes the remote log
+    /// from the metadata.
+    async fn remove_remote_log(&mut self) -> Result<Progress, CopyError> {
         self.delete_unused().await?;
         if !self.local.policy.keeps_objects && self.digest().await?.retired.is_none() {
             if self.log.manifest.is_some() {
@@ -253,7 +255,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(self.manifest.insert(manifest))
     }
 
-    /// The committed manifest, for a change.
+    /// Returns the committed manifest by value, so that the caller can change it.
     async fn take_manifest(&mut self) -> Result<Manifest, CopyError> {
         let mut manifest = match (self.manifest.take(), &self.log.manifest) {
             (Some(manifest), _) => manifest,
@@ -263,8 +265,9 @@ impl<L: Leader> Round<'_, L> {
         self.copier.first_read.take_if(|(name, ..)| *name != self.log.manifest);
         let now = (self.log.manifest.clone(), self.leader.metadata_version(), self.leader.now());
         let (_, version, read_at) = *self.copier.first_read.get_or_insert(now);
-        // The objects that this manifest has retired were in use until its commit, whose time it cannot contain.
-        let epoch = self.log.manifest.as_ref().and_then(|name| epoch_in(&manifest_object(name)));
+        // The objects that this manifest retires were in use until its commit. The manifest cannot contain the commit
+        // time, so that time is estimated here.
+        let epoch = self.log.manifest.as_ref().and_then(|name| epoch_in_name(&manifest_object(name)));
         let committed_by = if epoch < Some(self.copier.leader_epoch) { self.copier.began_at } else { read_at };
         for retired in manifest.retired.iter_mut().filter(|retired| retired.unused_since == 0) {
             retired.at_ms = committed_by.0.clamp(retired.at_ms, retired.at_ms.saturating_add(MAX_COMMIT_MS));
@@ -276,14 +279,14 @@ impl<L: Leader> Round<'_, L> {
         Ok(manifest)
     }
 
-    async fn digest(&mut self) -> Result<&Digest, CopyError> {
+    async fn digest(&mut self) -> Result<&ManifestDigest, CopyError> {
         let digest = match self.copier.digest.take().filter(|digest| digest.manifest == self.log.manifest) {
             Some(digest) => digest,
             None => {
                 let (name, deleted_through_ms) = (self.log.manifest.clone(), self.copier.deleted_through_ms);
                 let manifest = self.manifest().await?;
                 let retired = manifest.retired.iter().map(|retired| (retired.at_ms, retired.unused_since));
-                Digest {
+                ManifestDigest {
                     manifest: name,
                     oldest: manifest.pieces.first().map(|piece| piece.span()),
                     retired: retired.filter(|(at_ms, _)| *at_ms > deleted_through_ms).min(),
@@ -305,10 +308,10 @@ impl<L: Leader> Round<'_, L> {
         if let Some(previous) = &self.log.manifest {
             manifest.retire_manifest(previous, self.retirement_time());
         }
-        while let Some((name, page)) = manifest.fold(|offset| self.new_name(offset)) {
+        while let Some((name, page)) = manifest.split_off_page(|offset| self.new_name(offset)) {
             self.put(&manifest_object(&name), vec![page.encode()]).await?;
         }
-        if let Some((name, page)) = manifest.fold_retired(|| self.new_name(log.end)) {
+        if let Some((name, page)) = manifest.split_off_retired_page(|| self.new_name(log.end)) {
             self.put(&manifest_object(&name), vec![page.encode()]).await?;
         }
         // The time spent on reading and writing pages must not shorten the delay of newly retired objects.
@@ -331,9 +334,9 @@ impl<L: Leader> Round<'_, L> {
         let (manifest, usage, start) = (log.manifest.clone(), log.usage, log.start);
         // The policy may have changed while the round waited for the bucket.
         if (usage != self.log.usage || start > self.log.start)
-            && !self.leader.local_log().await?.policy.confirms(&self.local.policy)
+            && !self.leader.local_log().await?.policy.allows_deletions_of(&self.local.policy)
         {
-            return Err(self.failed(CopyError::Superseded));
+            return Err(self.note_orphans(CopyError::Superseded));
         }
         let change = RemoteLogChange::Replace { based_on: self.log.version, log: Some(log) };
         match self.leader.commit(change).await? {
@@ -341,22 +344,23 @@ impl<L: Leader> Round<'_, L> {
                 self.log = log;
                 Ok(())
             }
-            _ => Err(self.failed(CopyError::Superseded)),
+            _ => Err(self.note_orphans(CopyError::Superseded)),
         }
     }
 
     async fn put(&mut self, object: &str, parts: Vec<bytes::Bytes>) -> Result<(), CopyError> {
         let put = self.leader.bucket().put(&self.key(object), parts).await;
-        put.map_err(|error| self.failed(error.into()))
+        put.map_err(|error| self.note_orphans(error.into()))
     }
 
-    /// Notes that objects may have been written that will never be committed.
-    fn failed(&mut self, error: CopyError) -> CopyError {
+    /// Records that objects may have been uploaded that will never be committed, and returns `error`.
+    fn note_orphans(&mut self, error: CopyError) -> CopyError {
         self.copier.has_orphans_since.get_or_insert(self.leader.now());
         error
     }
 
-    /// Now, but never a time whose objects count as deleted, even if the clock has gone back.
+    /// The current time, but always later than `deleted_through_ms`, so that newly retired objects are not taken for
+    /// deleted if the clock goes back.
     fn retirement_time(&self) -> WallTime {
         WallTime(self.leader.now().0.max(self.copier.deleted_through_ms.saturating_add(1)))
     }

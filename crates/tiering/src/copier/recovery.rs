@@ -7,13 +7,13 @@ use raftsman_metadata::{RemoteLog, RemoteLogUse};
 use raftsman_types::Offset;
 
 use super::{CopyError, Leader, Round};
-use crate::manifest::{manifest_object, offset_in};
+use crate::manifest::{manifest_object, offset_in_name};
 use crate::object::load_manifest;
 use crate::{BucketError, StoredLog};
 
 impl<L: Leader> Round<'_, L> {
-    /// Commits the newest usable manifest under the object prefix, if the committed one is lost or ends below
-    /// the local log. Returns whether there was one.
+    /// Commits the newest usable manifest under the object prefix if the committed manifest is lost or ends below the
+    /// local log start offset. Returns whether a manifest was committed.
     pub(super) async fn recover(&mut self) -> Result<bool, CopyError> {
         let has_gap = self.log.next_offset() < self.local.start;
         if self.copier.has_searched || !(has_gap || self.copier.is_corrupt) {
@@ -21,7 +21,8 @@ impl<L: Leader> Round<'_, L> {
         }
         let objects = self.list_objects().await?;
         let ends = self.log.next_offset() + Offset::from(!self.copier.is_corrupt)..=self.local.end;
-        let names = objects.iter().filter_map(|object| Some((offset_in(object)?, object.strip_suffix(".manifest")?)));
+        let names =
+            objects.iter().filter_map(|object| Some((offset_in_name(object)?, object.strip_suffix(".manifest")?)));
         let mut names: Vec<(Offset, &str)> =
             names.filter(|(end, name)| ends.contains(end) && self.log.manifest.as_deref() != Some(name)).collect();
         names.sort_by_cached_key(|(_, name)| Vec::from_iter(name.split('-').map(|part| part.parse::<u64>().ok())));
@@ -48,7 +49,7 @@ impl<L: Leader> Round<'_, L> {
         objects: &BTreeSet<String>,
     ) -> Result<Option<RemoteLog>, BucketError> {
         let manifest = load_manifest(self.leader.bucket(), self.key(&manifest_object(name))).await?;
-        // Only a manifest is named after the end of its pieces.
+        // A manifest is named after the end offset of its pieces, but a page is not.
         let is_page = manifest.pieces.last().map_or(manifest.start < end, |last| last.end != end);
         let start = manifest.pieces.first().map_or(end, |first| first.start).max(manifest.start).max(self.log.start);
         // Records that were deleted by disabling tiering stay deleted.

@@ -6,14 +6,14 @@ use raftsman_records::{RecordBatch, split_batches};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Copier, CopyError, Leader, Round};
-use crate::manifest::{Manifest, Piece, Retired, lacks_writer_id, offset_in};
+use crate::manifest::{Manifest, Piece, Retired, lacks_writer_id, offset_in_name};
 use crate::object::{corrupt, load_index, load_page};
-use crate::piece::{Description, describe};
+use crate::piece::{PieceDescription, describe};
 use crate::repair::{is_abort_marker, unless_outage};
 use crate::stored_log::check_piece;
 use crate::{Aborted, ObjectRepair};
 
-/// How long the pieces of a skipped manifest or page are kept, because they may be intact.
+/// How long the pieces of a skipped manifest or page are kept. They are kept because they may be intact.
 const SKIPPED_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 
 impl Copier {
@@ -22,8 +22,8 @@ impl Copier {
         self.digest.as_ref().map_or(&[], |digest| &digest.corrupt)
     }
 
-    /// Records for later leaders whether the object that begins at this offset is corrupt. If the
-    /// manifest itself is corrupt, looks for a newer one instead.
+    /// Records in the manifest, for later leaders, whether the object that begins at `offset` is corrupt. If the
+    /// manifest itself is corrupt, searches for a newer manifest instead.
     ///
     /// # Errors
     /// [`CopyError`].
@@ -65,7 +65,8 @@ impl Copier {
 }
 
 impl<L: Leader> Round<'_, L> {
-    /// Restored metadata may name a deleted manifest. Returns whether a successor was committed.
+    /// Searches for a newer manifest, because restored metadata may name a deleted one. Returns whether a successor was
+    /// committed.
     async fn recover_manifest(&mut self) -> Result<bool, CopyError> {
         self.copier.is_corrupt = true;
         self.copier.has_searched = false;
@@ -90,12 +91,12 @@ impl<L: Leader> Round<'_, L> {
         let old = &repair.entry;
         let mut manifest = self.take_manifest().await?;
         if repair.is_piece() {
-            self.unfold_at(&mut manifest, old.start).await?;
+            self.inline_page_at(&mut manifest, old.start).await?;
         } else {
             let at = WallTime(self.retirement_time().0 + SKIPPED_RETENTION_MS);
             let mut objects = self.list_objects().await?;
             objects.retain(|object| !object.ends_with(".manifest") && !lacks_writer_id(object));
-            objects.retain(|object| offset_in(object).is_some_and(|offset| repair.offsets().contains(&offset)));
+            objects.retain(|object| offset_in_name(object).is_some_and(|offset| repair.offsets().contains(&offset)));
             manifest.retired.extend(objects.into_iter().map(|object| Retired::new(object, false, at)));
         }
         let position = manifest.pieces.iter().position(|entry| entry == old).ok_or(CopyError::Superseded)?;
@@ -110,18 +111,19 @@ impl<L: Leader> Round<'_, L> {
         self.commit_manifest(manifest, self.log.clone()).await
     }
 
-    /// If a page has this offset, replaces the page by its pieces.
-    async fn unfold_at(&self, manifest: &mut Manifest, offset: Offset) -> Result<(), CopyError> {
+    /// If a page contains `offset`, replaces the page's entry with the page's pieces.
+    async fn inline_page_at(&self, manifest: &mut Manifest, offset: Offset) -> Result<(), CopyError> {
         let position = manifest.pieces.partition_point(|entry| entry.end <= offset);
         if let Some(entry) = manifest.pieces.get(position).filter(|entry| entry.is_page) {
             let page = load_page(self.leader.bucket(), self.key(&entry.page_object())).await?;
-            manifest.unfold(position, page, self.retirement_time());
+            manifest.inline_page(position, page, self.retirement_time());
         }
         Ok(())
     }
 
-    /// Follows the open transactions to their markers. Later indexes are only a fallback: they may be
-    /// corrupt too, or rebuilt without the first offsets of transactions that began earlier.
+    /// Rebuilds a piece's list of aborted transactions by following its open transactions to their markers. The indexes
+    /// of later pieces are only a fallback, because they may also be corrupt, or may have been rebuilt without the
+    /// first offsets of transactions that began earlier.
     async fn rebuild_aborted(&self, manifest: &mut Manifest, repair: &ObjectRepair) -> Result<Vec<Aborted>, CopyError> {
         let (mut aborted, mut open) = repair.replay_transactions();
         let mut end = repair.entry.end;
@@ -129,7 +131,7 @@ impl<L: Leader> Round<'_, L> {
             if open.is_empty() {
                 return Ok(aborted);
             }
-            self.unfold_at(manifest, end).await?;
+            self.inline_page_at(manifest, end).await?;
             let next = match manifest.pieces_from(end).first() {
                 Some(next) => next,
                 None if end < self.local.last_stable_offset => break self.leader.read(end, end + 1).await?.aborted,
@@ -165,12 +167,12 @@ impl<L: Leader> Round<'_, L> {
         Ok((end == piece.end).then_some(markers))
     }
 
-    /// Uploads the new piece, and reads it back.
+    /// Uploads the new piece, and reads it back to verify it.
     async fn put_replacement(
         &mut self,
         repair: &ObjectRepair,
         aborted: Vec<Aborted>,
-    ) -> Result<Description, CopyError> {
+    ) -> Result<PieceDescription, CopyError> {
         let start = repair.entry.start;
         let chunks = repair.chunks();
         let described = describe(self.new_name(start), start, &chunks, aborted, self.leader.now());
