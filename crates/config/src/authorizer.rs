@@ -12,11 +12,10 @@ use super::input::{ConfigError, Settings, Warning};
 /// Log filters refer to this name.
 const LOGGER: &str = "raftsman_server::config::authorizer";
 
-const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-/// The class of Kafka with ZooKeeper, which judges in the same way.
-const OLDER: &str = "kafka.security.authorizer.AclAuthorizer";
+const STANDARD_CLASS: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const ZOOKEEPER_AUTHORIZER_CLASS: &str = "kafka.security.authorizer.AclAuthorizer";
 
-/// `None` if the node has no authorizer.
+/// Returns `None` if the node has no authorizer.
 pub(super) fn derive(
     settings: &Settings,
     warnings: &mut Vec<Warning>,
@@ -25,8 +24,10 @@ pub(super) fn derive(
     let Some(class) = settings.text(node::AUTHORIZER_CLASS_NAME).filter(|class| !class.is_empty()) else {
         return reject_without_class(settings).map(|()| None);
     };
-    if ![STANDARD, OLDER].contains(&class) {
-        return Err(settings.reject(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD}; other Java classes are not run")));
+    if ![STANDARD_CLASS, ZOOKEEPER_AUTHORIZER_CLASS].contains(&class) {
+        return Err(
+            settings.reject(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD_CLASS}; other Java classes are not run"))
+        );
     }
     let authorizer = AuthorizerSettings {
         super_users: super_users(settings, warnings)?,
@@ -42,8 +43,8 @@ pub(super) fn derive(
     Ok(Some(authorizer))
 }
 
-/// Gives nodes the permissions that they need of each other. `own` are the listeners on which this node
-/// serves other nodes, each with the principal that it sees when this node connects to it.
+/// Grants the permissions that nodes need to communicate. `own` lists the listeners on which this node serves other
+/// nodes, each with the principal that the listener sees when this node connects.
 ///
 /// # Errors
 /// The authorizer would lock the nodes out.
@@ -79,7 +80,7 @@ pub fn with_own_users(
     Ok(authorizer)
 }
 
-/// Semicolons separate the principals, because the subjects of certificates have commas.
+/// Parses `super.users`. The separator is a semicolon, because certificate subjects contain commas.
 fn super_users(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<BTreeSet<Arc<str>>, ConfigError> {
     let key = node::SUPER_USERS;
     let mut users = BTreeSet::new();
@@ -97,7 +98,7 @@ fn super_users(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<BTree
     Ok(users)
 }
 
-/// Without an authorizer these settings would be ignored, and the cluster would be open unnoticed.
+/// Rejects authorization settings without an authorizer, which would leave the cluster unsecured unnoticed.
 fn reject_without_class(settings: &Settings) -> Result<(), ConfigError> {
     let if_no_acl = node::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
     let promises = [
@@ -107,7 +108,8 @@ fn reject_without_class(settings: &Settings) -> Result<(), ConfigError> {
     ];
     let Some((key, _)) = promises.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     let why = format!(
-        "{key} has no effect without it, and all operations would be allowed; set it to {STANDARD}, or remove {key}"
+        "{key} has no effect without it, and all operations would be allowed; set it to {STANDARD_CLASS}, or \
+         remove {key}"
     );
     Err(ConfigError::Missing { key: node::AUTHORIZER_CLASS_NAME.name(), why })
 }

@@ -12,7 +12,7 @@ impl BearerToken {
         BearerToken(token.into())
     }
 
-    /// Whether this is the token of an `Authorization` header. The time shows only its length.
+    /// Whether an `Authorization` header contains this token. The comparison's timing reveals only the token's length.
     pub fn is_in(&self, header: &str) -> bool {
         header.split_once(' ').is_some_and(|(scheme, token)| {
             scheme.eq_ignore_ascii_case("bearer") && bool::from(token.trim().as_bytes().ct_eq(self.0.as_bytes()))

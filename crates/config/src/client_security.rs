@@ -5,11 +5,12 @@ use raftsman_net::{ClientTls, Redaction, Security, TlsSettings};
 use crate::input::JavaOptions;
 use crate::listeners::client_credentials;
 
-/// How a client encrypts and authenticates. `property` is only asked for keys that have an effect.
-/// Reads keystores, and so blocks. `label` names the client in the log.
+/// Reads a client's TLS and SASL settings. `property` is called only for keys that have an effect. Blocks while
+/// keystores are read. `label` names the client in the log.
 ///
 /// # Errors
-/// What is missing or not supported. No secret is quoted, and `redaction` also applies to later errors of SASL.
+/// A setting is missing or unsupported. The message quotes no secret, and `redaction` also applies to later SASL
+/// errors.
 pub fn client_security(
     label: &str,
     property: &dyn Fn(&str) -> Option<String>,

@@ -4,27 +4,26 @@ use raftsman_settings::{Setting, node};
 
 use super::http_listener::address_of;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_closed, is_https, is_loopback, join_host_port};
+use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, is_loopback, is_secured, join_host_port};
 
 const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
-/// The settings of the console.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsoleConfig {
-    /// Empty for all addresses of this machine.
+    /// Empty to bind all interfaces.
     pub host: String,
     pub port: u16,
-    /// Whether `console.listener` was set. If not, a port in use is no mistake of the user.
+    /// Whether `console.listener` was set. If it was not, a port in use is not a configuration error.
     pub is_given: bool,
     pub may_write: bool,
     pub needs_authentication: bool,
-    /// Names under which browsers may open the console, besides those of this machine.
+    /// Host names that browsers may use for the console, in addition to this machine's own.
     pub host_names: Vec<String>,
 }
 
 impl ConsoleConfig {
-    /// Only brokers have a console. Where clients have to log in and its visitors do not, it is off
-    /// by default.
+    /// Only brokers have a console. It is off by default if Kafka clients must authenticate but console users need
+    /// not.
     pub(super) fn derive(
         settings: &Settings,
         listeners: &ListenerMap,
@@ -34,12 +33,12 @@ impl ConsoleConfig {
         let is_given = settings.is_given(KEY);
         let address = address_of(settings, listeners, (KEY, CONSOLE), "127.0.0.1:7092", warnings)?;
         let Some((host, port)) = address else { return Ok(None) };
-        let is_closed = is_closed(settings, listeners)?;
-        // Earlier releases had such clusters, and a console without a login for them.
-        let has_plain_alone =
-            authorizer.is_none() && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
-        let needs_authentication = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_closed && !has_plain_alone);
-        if is_closed && !needs_authentication && !is_given {
+        let is_secured = is_secured(settings, listeners)?;
+        // Earlier releases supported PLAIN-only clusters, and ran their console without authentication.
+        let has_only_plain = authorizer.is_none()
+            && listeners.broker.iter().all(|it| is_plaintext_or_sasl_plain(settings, listeners, it));
+        let needs_authentication = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_secured && !has_only_plain);
+        if is_secured && !needs_authentication && !is_given {
             return Ok(None);
         }
         let enforces_acls = authorizer.is_some_and(|it| !it.only_logs);
@@ -64,7 +63,7 @@ impl ConsoleConfig {
                 join_host_port(&host, port),
                 topics_of_anonymous(authorizer)
             )));
-        } else if is_closed && !needs_authentication {
+        } else if is_secured && !needs_authentication {
             warnings.push(Warning::Assumed(format!(
                 "console.listener does not require authentication, although the brokers do: everybody who reaches {} \
                  is User:ANONYMOUS",
@@ -76,7 +75,7 @@ impl ConsoleConfig {
     }
 }
 
-/// The topics that a visitor without a login can use. The ACLs are not known at the start.
+/// Describes the topics that an unauthenticated console user can access. The ACLs are not known at startup.
 fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str {
     match authorizer.filter(|it| !it.only_logs && !it.super_users.contains("ANONYMOUS")) {
         None => "all topics",
@@ -85,7 +84,7 @@ fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str 
     }
 }
 
-fn is_open_or_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
+fn is_plaintext_or_sasl_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
     let mechanisms =
         node::SASL_ENABLED_MECHANISMS.of_authentication(&listener.name, "PLAIN", |key| settings.is_given(key));
     match listeners.protocols.of(&listener.name) {
@@ -165,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_cluster_has_an_authentication_unless_it_has_plain_alone() {
+    fn a_secured_cluster_requires_authentication_unless_it_has_only_plain() {
         let module = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"p\" \
                       user_a=\"p\";";
         let sasl = [

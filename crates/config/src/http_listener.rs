@@ -1,12 +1,12 @@
-//! What the settings of the console, the schema registry and the REST proxy have in common.
+//! Address parsing shared by the console, the schema registry and the REST proxy.
 
 use raftsman_settings::{Setting, node};
 
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{ListenerMap, is_https, parse_host_port};
 
-/// The host and port in `key`, for the listener called `name`. `None` if it is turned off, or if
-/// the node is no broker.
+/// Returns the host and port in `key`, for the listener called `name`. Returns `None` if the listener is turned off
+/// or the node is not a broker.
 pub(super) fn address_of(
     settings: &Settings,
     listeners: &ListenerMap,
@@ -18,7 +18,7 @@ pub(super) fn address_of(
     if ["none", "off", "false"].iter().any(|word| text.eq_ignore_ascii_case(word)) {
         return Ok(None);
     }
-    // People copy the address from their browser.
+    // Accept a URL, because users copy the address from their browser.
     let address = text.strip_prefix("http://").or(text.strip_prefix("https://")).unwrap_or(text).trim_end_matches('/');
     let allowed = format!("host:port, as in {example}, or none");
     let address = parse_host_port(address).ok_or_else(|| settings.reject(key, &allowed))?;

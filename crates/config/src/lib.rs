@@ -1,7 +1,7 @@
 //! A node's configuration: the keys of `server.properties`, overridden by environment variables,
 //! and both overridden by `--override`.
 //!
-//! Reading order: `input` (each value by itself), then `server_config` (the values together).
+//! Reading order: `input` (validates each value), then `server_config` (validates their combination).
 
 mod authorizer;
 mod bearer_token;

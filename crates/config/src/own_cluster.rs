@@ -1,6 +1,6 @@
-//! Configurations that name no controllers, like those written for ZooKeeper. Detects nodes that are
-//! meant to be one cluster but would each form their own, and chooses the defaults with which
-//! `controller.quorum.voters` is the only setting that such nodes lack.
+//! Handles configurations that name no controllers, such as those written for ZooKeeper. Detects nodes that are
+//! meant to be one cluster but would each form their own, and chooses defaults so that such nodes need only
+//! `controller.quorum.voters`.
 
 use std::path::PathBuf;
 
@@ -32,10 +32,10 @@ pub(super) fn host_among_voters(settings: &Settings) -> Option<String> {
     own_voter(settings).map(|voter| voter.host).filter(|host| has_peers && !is_configured && !is_loopback(host))
 }
 
-/// Returns a warning if ZooKeeper is named, or if the node is `alone` and may be one of several.
+/// Returns a warning if `zookeeper.connect` is set, or if the node is `alone` but may be meant as one of several.
 ///
 /// # Errors
-/// The node is one of several brokers of a ZooKeeper, and has not formed its own cluster before.
+/// The node appears to be one of several ZooKeeper-based brokers, and has not formed its own cluster before.
 pub(super) fn check(settings: &Settings, alone: bool, log_dirs: &[PathBuf]) -> Result<Option<Warning>, ConfigError> {
     let zookeeper = settings.keys().find(|(key, _)| *key == "zookeeper.connect").map(|(_, from)| from);
     let is_numbered = settings.is_given(node::NODE_ID) || settings.is_given(node::BROKER_ID);
@@ -46,7 +46,7 @@ pub(super) fn check(settings: &Settings, alone: bool, log_dirs: &[PathBuf]) -> R
         return Ok(ignored.map(Warning::Assumed));
     }
     if let Some(from) = zookeeper
-        && let Some((key, number)) = sign_of_others(settings)
+        && let Some((key, number)) = multi_broker_hint(settings)
         && !log_dirs.iter().any(|directory| directory.join("meta.properties").exists())
     {
         return Err(ConfigError::Contradiction(format!(
@@ -59,7 +59,7 @@ pub(super) fn check(settings: &Settings, alone: bool, log_dirs: &[PathBuf]) -> R
 }
 
 /// The first setting whose value suggests that there are other brokers.
-fn sign_of_others(settings: &Settings) -> Option<(&'static str, i64)> {
+fn multi_broker_hint(settings: &Settings) -> Option<(&'static str, i64)> {
     above_one(settings, node::DEFAULT_REPLICATION_FACTOR)
         .or_else(|| above_one(settings, node::OFFSETS_TOPIC_REPLICATION_FACTOR))
         .or_else(|| above_one(settings, node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR))

@@ -6,20 +6,19 @@ use raftsman_settings::{Setting, node};
 
 use super::http_listener::address_of;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, PROXY, REGISTRY, is_closed, is_https, is_loopback, join_host_port};
+use super::listeners::{ListenerMap, PROXY, REGISTRY, is_https, is_loopback, is_secured, join_host_port};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestListener {
-    /// Empty for all addresses of this machine.
+    /// Empty to bind all interfaces.
     pub host: String,
     pub port: u16,
     pub needs_authentication: bool,
 }
 
-/// Settings of the REST proxy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProxyOptions {
-    /// Without a slash at its end.
+    /// Has no trailing slash.
     pub advertised_url: Option<String>,
     pub max_consumers: usize,
     pub consumer_idle: Duration,
@@ -69,8 +68,8 @@ impl RestListener {
         }
         let address = address_of(settings, listeners, (key, name), example, warnings)?;
         let Some((host, port)) = address else { return Ok(None) };
-        let is_closed = is_closed(settings, listeners)?;
-        let needs_authentication = settings.get(authentication_key).unwrap_or(is_closed);
+        let is_secured = is_secured(settings, listeners)?;
+        let needs_authentication = settings.get(authentication_key).unwrap_or(is_secured);
         let address = join_host_port(&host, port);
         if !is_loopback(&host) && needs_authentication && !is_https(settings, listeners, name) {
             let store = node::SSL_KEYSTORE_LOCATION.of_listener(name);
@@ -78,7 +77,7 @@ impl RestListener {
                 "{key} is reachable from other hosts without TLS, so passwords are sent in plaintext to {address}: \
                  set {store}, or put a proxy with TLS in front of it"
             )));
-        } else if is_closed && !needs_authentication {
+        } else if is_secured && !needs_authentication {
             warnings.push(Warning::Assumed(format!(
                 "{key} does not require authentication, although the brokers do: everybody who reaches {address} is \
                  User:ANONYMOUS"
@@ -114,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_cluster_has_an_authentication_and_a_warning_for_each_gap() {
+    fn a_secured_cluster_requires_authentication_and_warns_about_each_gap() {
         let closed = [
             ("listeners", "SASL_PLAINTEXT://:9092,CONTROLLER://:9093"),
             ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),

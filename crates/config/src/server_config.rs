@@ -7,7 +7,7 @@ use raftsman_settings::{Setting, node};
 use super::console::ConsoleConfig;
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{
-    self, CONSOLE, Endpoint, ListenerMap, PROXY, REGISTRY, RolesWanted, VoterAddress, parse_host_port,
+    self, CONSOLE, Endpoint, ListenerMap, ListenerRoles, PROXY, REGISTRY, VoterAddress, parse_host_port,
 };
 use super::quorum::Quorum;
 use super::rest::RestListener;
@@ -24,14 +24,14 @@ pub struct Roles {
     pub controller: bool,
 }
 
-/// A node's configuration. Each setting has been checked, by itself and together with the others.
+/// A node's configuration. Each setting has been validated, individually and in combination with the others.
 #[derive(Debug, Clone)]
 pub struct ServerConfig {
     pub roles: Roles,
     /// From `node.id`, or the older `broker.id`.
     pub node_id: i32,
     pub listeners: ListenerMap,
-    /// Without the node's own users, which are known once its keys are read.
+    /// Excludes the node's own users, which are known only after its keys are read.
     pub authorizer: Option<AuthorizerSettings>,
     /// From `controller.quorum.voters`. If the configuration names no other controller, this node
     /// is the only voter.
@@ -52,25 +52,25 @@ pub struct ServerConfig {
     pub registry: Option<RestListener>,
     /// `None` if the node serves no REST proxy.
     pub proxy: Option<(RestListener, ProxyOptions)>,
-    /// If `offsets.topic.replication.factor` is not set, less than 3 in a cluster of one or two nodes.
+    /// From `offsets.topic.replication.factor`. The default is less than 3 in a cluster of one or two nodes.
     pub offsets_topic_replication_factor: i16,
-    /// Likewise for `transaction.state.log.replication.factor`.
+    /// From `transaction.state.log.replication.factor`, with the same default.
     pub transactions_topic_replication_factor: i16,
-    /// At most the replication factor if `transaction.state.log.min.isr` is not set.
+    /// From `transaction.state.log.min.isr`. The default is capped at the replication factor.
     pub transactions_topic_min_insync_replicas: i32,
-    /// 0 if `group.initial.rebalance.delay.ms` is not set and this node is the only controller: a
-    /// first consumer should not wait for others that are unlikely to come.
+    /// From `group.initial.rebalance.delay.ms`. The default is 0 if this node is the only controller, because the
+    /// first consumer should not wait for others that are unlikely to join.
     pub group_initial_rebalance_delay_ms: u64,
     /// All settings, including those that the other fields were read from.
     pub settings: Settings,
 }
 
 impl ServerConfig {
-    /// Reads the file (if any), the environment and the overrides, each of which overrides the one
-    /// before, and checks the result.
+    /// Reads the file (if any), the environment and the overrides, in increasing order of precedence, and validates
+    /// the result.
     ///
     /// # Errors
-    /// The first mistake, in one line that names the key, its value and the allowed values.
+    /// The first invalid setting. The message is one line with the key, its value and the allowed values.
     pub fn load(
         path: Option<&Path>,
         overrides: &[(String, String)],
@@ -87,7 +87,7 @@ impl ServerConfig {
         let node_id = node_id(&settings)?;
         let log_dirs = log_dirs(&settings)?;
         let metadata_log_dir = metadata_log_dir(&settings, &log_dirs)?;
-        let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
+        let wanted = ListenerRoles { broker: roles.broker, controller: roles.controller };
         let listeners = ListenerMap::derive(
             &settings,
             wanted,
@@ -145,8 +145,8 @@ impl ServerConfig {
         config.with_unauthenticated_listeners(warnings)
     }
 
-    /// Names the listeners without authentication on a node that otherwise requires it, in a warning
-    /// and in the setting that `raftsman health` reads.
+    /// Reports the unauthenticated listeners of a node that otherwise requires authentication, in a warning and in
+    /// the setting that `raftsman health` reads.
     fn with_unauthenticated_listeners(mut self, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
         let mut found = listeners::unauthenticated(&self.settings, &self.listeners, &self.controller_endpoints())?;
         let names = |found: &[Endpoint]| found.iter().map(ToString::to_string).collect::<Vec<_>>();
@@ -159,7 +159,7 @@ impl ServerConfig {
             )));
         }
         // The HTTP listeners have warnings of their own.
-        if listeners::is_closed(&self.settings, &self.listeners)? {
+        if listeners::is_secured(&self.settings, &self.listeners)? {
             let console = self.console.iter().map(|it| (CONSOLE, &it.host, it.port, it.needs_authentication));
             let rest = [(REGISTRY, self.registry.as_ref()), (PROXY, self.proxy.as_ref().map(|(it, _)| it))];
             let rest = rest
@@ -184,7 +184,7 @@ impl ServerConfig {
         self.voters.iter().map(|voter| (voter.host.clone(), voter.port)).collect()
     }
 
-    /// The data directories that this node's roles use, each once.
+    /// The distinct data directories that this node's roles use.
     pub fn directories(&self) -> Vec<PathBuf> {
         let mut all = if self.roles.broker { self.log_dirs.clone() } else { Vec::new() };
         if self.roles.controller && !all.contains(&self.metadata_log_dir) {
@@ -193,7 +193,7 @@ impl ServerConfig {
         all
     }
 
-    /// The host under which others connect to one of this node's listeners for Kafka's protocol.
+    /// The host that others use to connect to one of this node's Kafka listeners.
     pub fn host_of(&self, listener: &str) -> Option<&str> {
         let Some(of_controller) = self.listeners.controller_advertised.as_ref().filter(|l| l.name == listener) else {
             let mut secondary = self.listeners.secondary_controllers.iter().map(|(_, advertised)| advertised);
@@ -272,7 +272,7 @@ fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
     if heartbeat < 1 {
         return Err(settings.reject(node::BROKER_HEARTBEAT_INTERVAL_MS, "an integer, 1 or more"));
     }
-    // Kafka's rule for these two keys. It keeps one lost heartbeat from ending the session.
+    // Kafka's rule, which keeps one lost heartbeat from expiring the session.
     if session < heartbeat * 2 {
         let allowed = format!("twice broker.heartbeat.interval.ms ({heartbeat}) or more");
         return Err(settings.reject(node::BROKER_SESSION_TIMEOUT_MS, allowed));
@@ -300,9 +300,9 @@ fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigE
     parse_host_port(text).map(Some).ok_or_else(|| settings.reject(key, "host:port, as in 127.0.0.1:8080"))
 }
 
-/// The host that is advertised when none is configured: this machine's name, as in Kafka. It is
-/// `localhost` if that name does not resolve, or if the node was started without a file, which is
-/// usually done to try it out, and `advertised.listeners` does not ask for the name.
+/// The default advertised host: this machine's name, as in Kafka. Returns `localhost` if that name does not resolve
+/// or `wants_name` is false. The latter applies to a node without a file, usually a trial run, unless
+/// `advertised.listeners` asks for the name.
 fn own_host(wants_name: bool) -> String {
     let resolves = |name: &str| (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
     match host_name().trim() {
@@ -311,7 +311,6 @@ fn own_host(wants_name: bool) -> String {
     }
 }
 
-/// This machine's name.
 pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

@@ -24,7 +24,7 @@ pub enum ConfigError {
     #[error("{key}={value} ({from}) is not allowed: expected {allowed}")]
     BadValue {
         key: String,
-        /// The value as it was given, or `[hidden]` if it is a secret.
+        /// The configured value, or `[hidden]` if it is a secret.
         value: String,
         from: Source,
         /// A description of the allowed values.

@@ -1,4 +1,4 @@
-//! The JAAS file that Java's options name, as in
+//! The JAAS file named in the JVM options, as in
 //! `KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/jaas.conf`.
 
 use std::path::Path;
@@ -10,11 +10,11 @@ use super::process::read_text;
 
 const PROPERTY: &str = "-Djava.security.auth.login.config";
 
-/// A JAAS file. It is read when a login is needed.
+/// A JAAS file, which is read only when a login module is needed.
 #[derive(Debug, Clone)]
 pub(crate) struct JaasFile {
     pub path: String,
-    /// What `-Dname=value` has set. The file's values may refer to these as `${name}`.
+    /// The system properties (`-Dname=value`), which the file's values may refer to as `${name}`.
     options: JavaOptions,
 }
 
@@ -26,10 +26,10 @@ impl JaasFile {
         Some(JaasFile { path: path.to_owned(), options: options.clone() })
     }
 
-    /// The name and the modules of the first of these sections that the file has.
+    /// Returns the description and the login modules of the first section in `names` that the file contains.
     ///
     /// # Errors
-    /// The file cannot be read or understood. The message names it.
+    /// The file cannot be read or parsed. The message names the file.
     pub(crate) fn section(&self, names: &[&str]) -> Result<Option<(String, Vec<LoginModule>)>, String> {
         let path = &self.path;
         let text = read_text(Path::new(path));

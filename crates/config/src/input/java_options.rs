@@ -7,7 +7,7 @@ use raftsman_types::CollectMap;
 
 use super::process::{Variables, process_environment};
 
-/// Variables whose words reach the JVM. Later ones take precedence.
+/// Environment variables that are passed to the JVM as options. Later ones take precedence.
 const VARIABLES: [&str; 10] = [
     "JAVA_TOOL_OPTIONS",
     "JDK_JAVA_OPTIONS",
@@ -21,7 +21,7 @@ const VARIABLES: [&str; 10] = [
     "_JAVA_OPTIONS",
 ];
 /// Prefixes of ignored options that can restrict who connects, or that name a file with more options.
-const RESTRICTING: [&str; 6] = [
+const RESTRICTING_PREFIXES: [&str; 6] = [
     "-Djava.security.properties",
     "-Djdk.tls.server.cipherSuites",
     "-Djdk.tls.server.SignatureSchemes",
@@ -37,7 +37,7 @@ const QUOTES: [char; 2] = ['"', '\''];
 pub struct JavaOptions(BTreeMap<String, String>);
 
 impl JavaOptions {
-    /// Whether the environment variable of this name holds options.
+    /// Whether this environment variable holds JVM options.
     pub fn are_in(variable: &str) -> bool {
         VARIABLES.contains(&variable)
     }
@@ -67,11 +67,14 @@ impl JavaOptions {
 
     /// The names of the ignored options that can restrict who connects to Kafka.
     pub fn ignored_restrictions(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str).filter(|name| RESTRICTING.iter().any(|prefix| name.starts_with(prefix)))
+        self.0
+            .keys()
+            .map(String::as_str)
+            .filter(|name| RESTRICTING_PREFIXES.iter().any(|prefix| name.starts_with(prefix)))
     }
 }
 
-/// Returns the value at the beginning of the text, and the rest.
+/// Splits the text into its leading value, which may be quoted, and the rest.
 fn split_value(text: &str) -> (&str, &str) {
     QUOTES.into_iter().find_map(|quote| text.strip_prefix(quote)?.split_once(quote)).unwrap_or_else(|| {
         let (value, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
@@ -80,7 +83,7 @@ fn split_value(text: &str) -> (&str, &str) {
 }
 
 impl fmt::Debug for JavaOptions {
-    /// The options may contain passwords.
+    /// Omits the options, because they may contain passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("JavaOptions").finish_non_exhaustive()
     }

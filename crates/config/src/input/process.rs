@@ -1,4 +1,4 @@
-//! What the process reads from outside: its environment, and text files.
+//! Reads the process's environment and text files.
 
 use std::collections::BTreeMap;
 use std::path::Path;

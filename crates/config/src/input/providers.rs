@@ -1,5 +1,5 @@
 //! Resolves placeholders like `${env:PASSWORD}` with Kafka's config providers (KIP-421, KIP-993).
-//! Unlike in Kafka, a placeholder without a value is an error: it would become the password itself.
+//! Unlike in Kafka, an unresolved placeholder is an error, because its text would otherwise become the password.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub(super) struct Providers<'a> {
     redaction: RefCell<Redaction>,
 }
 
-/// Replaces the placeholders in a client's properties. The result hides their values in messages.
+/// Replaces the placeholders in a client's properties. The returned `Redaction` hides their values in messages.
 ///
 /// # Errors
 /// A placeholder has no value. The message names the property and says what to do.
@@ -40,7 +40,7 @@ pub fn resolve_placeholders(properties: &mut BTreeMap<String, String>) -> Result
 }
 
 /// Whether the key is the class of a provider or one of its parameters.
-pub(super) fn is_of_provider(key: &str) -> bool {
+pub(super) fn is_provider_key(key: &str) -> bool {
     let rest = key.strip_prefix("config.providers.").and_then(|rest| rest.split_once('.'));
     rest.is_some_and(|(_, rest)| [CLASS, PATTERN, PATHS].contains(&rest))
 }
@@ -58,10 +58,10 @@ impl<'a> Providers<'a> {
         }
     }
 
-    /// The text with values in place of its placeholders.
+    /// Replaces the placeholders in `text` with their values.
     ///
     /// # Errors
-    /// Why a placeholder has no value. Neither values nor the rest of the text are quoted.
+    /// A placeholder has no value. The message quotes neither values nor the rest of the text.
     pub(super) fn resolve(&self, text: &str) -> Result<String, String> {
         Placeholder::replace_all(text, |placeholder, written| self.value(placeholder, written))
     }
@@ -99,7 +99,7 @@ impl<'a> Providers<'a> {
             }
         }
         let value = self.variables.get(key).ok_or_else(|| format!("the environment variable {key} is not set"))?;
-        Ok(without_line_end(value))
+        Ok(trim_newline(value))
     }
 
     fn property(&self, &Placeholder { provider, path, key, .. }: &Placeholder<'_>) -> Result<String, String> {
@@ -117,10 +117,11 @@ impl<'a> Providers<'a> {
         if path.is_empty() || Path::new(key).file_name().is_none_or(|name| name != key) {
             return Err(format!("write ${{{provider}:DIRECTORY:FILE}}, with a file directly in that directory"));
         }
-        Ok(without_line_end(&self.read(provider, &Path::new(path).join(key))?))
+        Ok(trim_newline(&self.read(provider, &Path::new(path).join(key))?))
     }
 
-    /// Reads a file if the provider may. Links and `..` are followed before that is decided.
+    /// Reads a file if the provider's `allowed.paths` permits it. Symbolic links and `..` are resolved before the
+    /// check.
     fn read(&self, provider: &str, path: &Path) -> Result<String, String> {
         let unreadable = |error| format!("cannot read {}: {error}", path.display());
         if let Some(allowed) = self.setting(provider, PATHS) {
@@ -138,12 +139,13 @@ impl<'a> Providers<'a> {
     }
 }
 
-/// The line end that editors and `echo` add to a secret is not part of the value.
-fn without_line_end(value: &str) -> String {
+/// Removes the trailing newline that editors and `echo` add to a secret.
+fn trim_newline(value: &str) -> String {
     value.trim_end_matches(['\r', '\n']).to_owned()
 }
 
-/// Only the usual names are quoted. Any other may be a part of a password.
+/// The error for an undeclared provider. Only well-known names are quoted, because any other may be part of a
+/// password.
 fn undeclared(name: &str) -> String {
     let (name, class) = match name {
         "env" => (name, "EnvVarConfigProvider"),

@@ -13,10 +13,10 @@ use super::error::ConfigError;
 use super::jaas_file::JaasFile;
 use super::java_options::JavaOptions;
 use super::process::{Variables, read_text};
-use super::providers::{Providers, is_of_provider};
+use super::providers::{Providers, is_provider_key};
 use super::source::{Source, Warning};
 
-/// The end of all keys that hold users and passwords.
+/// The suffix of all keys that hold a JAAS configuration, and so user names and passwords.
 pub const JAAS: &str = node::SASL_JAAS_CONFIG.name();
 
 /// Static client quotas of Kafka up to 2.8, with the dynamic quotas that replace them.
@@ -28,18 +28,18 @@ const LEGACY_QUOTAS: [(&str, &str); 2] =
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
     given: BTreeMap<String, (String, Source)>,
-    /// The values with placeholders, as they were written. Messages show these.
+    /// The original text of values with placeholders. Messages show this text instead of the resolved value.
     unresolved: BTreeMap<String, String>,
     java_options: JavaOptions,
     file: Option<PathBuf>,
 }
 
 impl Settings {
-    /// Reads the file, the environment and the overrides, each of which overrides the one before,
-    /// resolves placeholders, and checks each value by itself.
+    /// Reads the file, the environment and the overrides, in increasing order of precedence. Then resolves
+    /// placeholders and validates each value individually.
     ///
     /// # Errors
-    /// The first mistake, in one line that says where it is and what is allowed.
+    /// The first invalid setting. The message is one line with its source and the allowed values.
     pub fn gather(
         path: Option<&Path>,
         overrides: &[(String, String)],
@@ -58,7 +58,7 @@ impl Settings {
                 environment::key_of(name, value).map(|(key, has_cfg_prefix)| (has_cfg_prefix, name, key, value))
             })
             .collect();
-        // Those with the prefix `KAFKA_CFG_` come last and win.
+        // Variables with the prefix `KAFKA_CFG_` sort last, and so take precedence.
         variables.stable_sort();
         for (_, name, key, value) in variables {
             settings.set(key, value, Source::Environment(name.clone()));
@@ -89,15 +89,15 @@ impl Settings {
 
     fn set(&mut self, key: String, value: &str, from: Source) {
         let mut value = value.trim_matches(is_invisible);
-        // Containers' variable files pass on quotation marks that a shell would remove. A password
-        // keeps them, because they may be part of it.
+        // Container env files pass on quotation marks that a shell would remove. Sensitive values keep them,
+        // because they may be part of a password.
         if ConfigKey::of_node_or_listener(&key).is_some_and(|known| !known.is_sensitive()) {
             value = without_quotation_marks(value);
         }
         self.given.insert(key, (value.to_owned(), from));
     }
 
-    /// These settings, overridden by dynamic ones, which were checked when they were altered.
+    /// Returns a copy with dynamic settings applied. Those were validated when they were altered.
     pub fn altered<'a>(&self, changes: impl Iterator<Item = (&'a str, &'a str)>) -> Settings {
         let mut settings = self.clone();
         changes.for_each(|(key, value)| settings.set(key.to_owned(), value, Source::Altered));
@@ -112,7 +112,7 @@ impl Settings {
         }
     }
 
-    /// Unknown keys are ignored, and so are their placeholders.
+    /// Resolves placeholders, except in unknown keys, which are ignored.
     fn resolve(&mut self, variables: &Variables) -> Result<(), ConfigError> {
         let providers = Providers::new(self.given.iter().map(|(key, (value, _))| (key, value)), variables);
         let with_placeholders = self.given.iter().filter(|(key, (value, _))| {
@@ -129,7 +129,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Names all such settings at once, because they come in groups.
+    /// Rejects settings that promise unsupported protection. One error names all of them, because they come in groups.
     fn check_protection(&self) -> Result<(), ConfigError> {
         let mut missing: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for (key, (value, from)) in &self.given {
@@ -172,9 +172,9 @@ impl Settings {
         for (key, (value, from)) in &self.given {
             let (key, from) = (key.clone(), from.clone());
             match ConfigKey::of_node(&key) {
-                // `ServerConfig` warns of listeners' keys, and once of all ZooKeeper keys.
+                // `ServerConfig` warns about per-listener keys, and once about all ZooKeeper keys.
                 None if ConfigKey::is_of_listener(&key) || key.starts_with("zookeeper.") => {}
-                None if is_of_provider(&key) || listener::without_mechanism(&key) == JAAS => {}
+                None if is_provider_key(&key) || listener::without_mechanism(&key) == JAAS => {}
                 None if LEGACY_QUOTAS.iter().any(|(legacy, _)| *legacy == key) => {}
                 None => {
                     let similar = ConfigKey::similar_to(&key);
@@ -216,13 +216,13 @@ impl Settings {
         ConfigError::BadValue { key: key.to_owned(), value, from, allowed }
     }
 
-    /// The error that reports the key's present value as not allowed.
+    /// Builds the error that reports the key's current value as not allowed.
     pub fn reject<T>(&self, key: impl NodeKey<T>, allowed: impl Into<String>) -> ConfigError {
         let from = self.source(key).cloned().unwrap_or(Source::Default);
         self.bad(key.as_str(), self.raw(key).unwrap_or_default(), from, allowed.into())
     }
 
-    /// The error for a value that cannot be parsed. `why` is a sentence that does not quote it.
+    /// Builds the error for a value that cannot be parsed. `why` must not quote the value.
     pub fn malformed(&self, key: impl NodeKey<String>, why: &str) -> ConfigError {
         let (from, key) = (self.source(key).unwrap_or(&Source::Default), key.as_str());
         let when = if self.unresolved.contains_key(key) { " after its placeholders were replaced" } else { "" };
@@ -237,7 +237,7 @@ impl Settings {
         &self.java_options
     }
 
-    /// The keys that were set to a value that is not empty, with where they were set.
+    /// The keys that have a non-empty value, each with its source.
     pub fn keys(&self) -> impl Iterator<Item = (&str, &Source)> {
         let set = self.given.iter().filter(|(_, (value, _))| !value.is_empty());
         set.map(|(key, (_, from))| (key.as_str(), from))
@@ -252,32 +252,32 @@ impl Settings {
         self.file.as_deref()
     }
 
-    /// Whether the key was set to a value that is not empty.
+    /// Whether the key was set to a non-empty value.
     pub fn is_given<T>(&self, key: impl NodeKey<T>) -> bool {
         self.given.get(key.as_str()).is_some_and(|(value, _)| !value.is_empty())
     }
 
-    /// The text that was set under a name, even if it is empty.
+    /// The configured text of a key, even if it is empty.
     pub fn as_written(&self, name: &str) -> Option<&str> {
         self.given.get(name).map(|(value, _)| value.as_str())
     }
 
-    /// The text that was set, else the key's default, if it has one. For messages and comparisons.
+    /// The configured text, or else the key's default. Used for messages and comparisons.
     pub fn raw<T>(&self, key: impl NodeKey<T>) -> Option<&str> {
         let default = || ConfigKey::of_node(key.as_str()).and_then(|known| known.default);
         self.given.get(key.as_str()).map(|(value, _)| value.as_str()).filter(|value| !value.is_empty()).or_else(default)
     }
 
-    /// The value that was set, else the setting's default, if it has one.
+    /// The configured value, or else the setting's default.
     pub fn get<T: Value>(&self, setting: Setting<T>) -> Option<T> {
         setting.parse(self.raw(setting)?)
     }
 
-    /// The value in the number type that a component counts in.
+    /// Parses the value as the numeric type that the caller uses.
     ///
     /// # Errors
-    /// The value is negative and the type unsigned, or the key has no value. Values of single
-    /// listeners are first checked here.
+    /// The value is negative and the type unsigned, or the key has no value. Per-listener values are not validated
+    /// before this call.
     pub fn number<T, N: Holds<T>>(&self, key: impl NodeKey<T>) -> Result<N, ConfigError> {
         self.raw(key).unwrap_or_default().parse().map_err(|_| self.out_of_range(key))
     }
@@ -311,9 +311,9 @@ impl Settings {
         self.given.get(key.as_str()).map(|(_, from)| from)
     }
 
-    /// The known keys that were set, with their values as text. These values are in force unless
-    /// they are altered while the node runs. Clients can read them, so placeholders are resolved
-    /// only where the value is needed.
+    /// The known keys that were set, with their values as text. These values apply unless they are altered
+    /// dynamically. Clients can read them, so placeholders are resolved only for non-sensitive settings that have
+    /// an effect.
     pub fn given(&self) -> BTreeMap<String, String> {
         let known = self.given.iter().filter(|(key, (value, _))| {
             ConfigKey::is_of_listener(key) || in_file(key).is_some_and(|known| !is_unset(known, value))
@@ -341,7 +341,7 @@ fn without_quotation_marks(value: &str) -> &str {
     inner('"').or_else(|| inner('\'')).map_or(value, str::trim)
 }
 
-/// The setting of this name, if a file can set it.
+/// The definition of a key, unless the key can only be set dynamically.
 fn in_file(key: &str) -> Option<&'static ConfigKey> {
     ConfigKey::of_node(key).filter(|known| known.update != ConfigUpdate::OnlyRunning)
 }

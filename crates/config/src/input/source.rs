@@ -6,7 +6,7 @@ pub enum Source {
     Default,
     File {
         path: String,
-        /// Counted from 1.
+        /// 1-based.
         line: usize,
     },
     /// The name of the environment variable.
@@ -35,13 +35,12 @@ pub enum Warning {
     UnknownKey {
         key: String,
         from: Source,
-        /// A known key with a similar name, for the case of a typing error.
+        /// A known key with a similar name, suggested in case of a typo.
         similar: Option<&'static str>,
     },
-    /// One of Kafka's keys that this version does not act on yet, with a value other than its
-    /// default.
+    /// A Kafka setting that this version does not implement, with a non-default value.
     NoEffect { key: String, from: Source },
-    /// A setting that can only be changed while brokers run, not in a file.
+    /// A setting that can only be set dynamically, not in a file.
     OnlyRunning { key: String, from: Source },
     /// Something that was assumed or ignored, as a complete message.
     Assumed(String),

@@ -9,13 +9,13 @@ use super::map::ListenerMap;
 use super::tls::tls_settings;
 use crate::input::{ConfigError, Settings};
 
-/// Whether some broker listener requires authentication.
-pub fn is_closed(settings: &Settings, listeners: &ListenerMap) -> Result<bool, ConfigError> {
-    let mut is_closed = false;
+/// Whether any broker listener requires authentication.
+pub fn is_secured(settings: &Settings, listeners: &ListenerMap) -> Result<bool, ConfigError> {
+    let mut is_secured = false;
     for listener in &listeners.broker {
-        is_closed |= authenticates(settings, listeners, &listener.name)?;
+        is_secured |= authenticates(settings, listeners, &listener.name)?;
     }
-    Ok(is_closed)
+    Ok(is_secured)
 }
 
 pub(super) fn authenticates(settings: &Settings, listeners: &ListenerMap, name: &str) -> Result<bool, ConfigError> {
@@ -30,8 +30,8 @@ pub(super) fn authenticates(settings: &Settings, listeners: &ListenerMap, name: 
     })
 }
 
-/// The node's Kafka listeners without authentication, if another one requires it. A broker-only
-/// node adds the `controllers` that it reaches in plaintext, because these may authenticate nobody.
+/// Returns the node's unauthenticated Kafka listeners, if another listener requires authentication. A broker-only
+/// node adds the `controllers` that it reaches in plaintext, because they may not authenticate their clients.
 pub fn unauthenticated(
     settings: &Settings,
     listeners: &ListenerMap,

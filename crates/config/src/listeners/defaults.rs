@@ -1,15 +1,15 @@
-//! The listeners that a node adds to its configuration, which may name none, or none for
-//! controllers, like files and Compose environments written for ZooKeeper.
+//! Default listeners for a configuration that has no listeners, or no controller listener, such as files and
+//! Compose environments written for ZooKeeper.
 
 use raftsman_settings::node;
 
 use super::endpoint::{Endpoint, VoterAddress, is_loopback, parse_host_port};
 use super::legacy::LegacyAddress;
-use super::map::RolesWanted;
+use super::map::ListenerRoles;
 use crate::input::Settings;
 
 pub(super) const CLIENT_PORT: u16 = 9092;
-/// Ports for controllers are searched from here on.
+/// The first port to consider for a controller listener.
 const CONTROLLER_PORT: u16 = 9093;
 
 /// The client listeners of a node without `listeners`. `advertised` has the client listeners'
@@ -24,11 +24,11 @@ pub(super) fn client_listeners(bound: &LegacyAddress, advertised: &[&Endpoint]) 
     advertised.iter().map(|entry| Endpoint { host: host.clone(), ..(*entry).clone() }).collect()
 }
 
-/// The controller listener of a controller that has none in `listeners`: at the address where other
-/// nodes expect it, or on loopback if there are none. `None` if the user has to configure it.
+/// The default listener of a controller that has none in `listeners`. It binds the address where other nodes expect
+/// it, or loopback if there are no other nodes. Returns `None` if the user has to configure it.
 pub(super) fn controller_listener(
     settings: &Settings,
-    (roles, name): (&RolesWanted, &str),
+    (roles, name): (&ListenerRoles, &str),
     (clients, advertised): (&[Endpoint], &[Endpoint]),
     own_host: impl Fn() -> String,
 ) -> Option<Endpoint> {
@@ -49,7 +49,7 @@ pub(super) fn controller_listener(
     Some(Endpoint { name: name.to_owned(), host, port: port.unwrap_or_else(|| controller_port(clients)) })
 }
 
-/// The first port that no client listener has.
+/// The first port from `CONTROLLER_PORT` that no client listener uses.
 pub(super) fn controller_port(clients: &[Endpoint]) -> u16 {
     (CONTROLLER_PORT..).find(|port| clients.iter().all(|listener| listener.port != *port)).unwrap_or(CONTROLLER_PORT)
 }
@@ -62,7 +62,7 @@ pub(crate) fn own_voter(settings: &Settings) -> Option<VoterAddress> {
     voters.find(|voter| voter.node_id == node_id)
 }
 
-/// Whether nothing in the configuration is about controllers.
+/// Whether the configuration has no controller settings.
 fn lacks_controllers(settings: &Settings) -> bool {
     let keys = [
         node::PROCESS_ROLES,

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 pub struct Endpoint {
     /// The listener's name, in upper case as in Kafka.
     pub name: String,
-    /// Empty for all addresses of this machine.
+    /// Empty to bind all interfaces.
     pub host: String,
     /// 0 for any free port.
     pub port: u16,
@@ -34,7 +34,7 @@ impl Endpoint {
         is_name.then(|| Endpoint { name: name.to_ascii_uppercase(), host, port })
     }
 
-    /// Whether the host means every address of the machine. Clients cannot connect to such a host.
+    /// Whether the host stands for all interfaces. Clients cannot connect to such a host.
     pub fn is_wildcard(&self) -> bool {
         is_wildcard(&self.host)
     }

@@ -5,9 +5,9 @@ use raftsman_settings::{Setting, node};
 use super::endpoint::{Endpoint, is_wildcard, join_host_port, parse_host_port};
 use crate::input::{ConfigError, Settings, Warning};
 
-const A_PORT: &str = "a port from 0 to 65535";
+const ALLOWED_PORTS: &str = "a port from 0 to 65535";
 
-/// The parts of an address that are set.
+/// The configured parts of a legacy address.
 #[derive(Debug, Default)]
 pub(super) struct LegacyAddress {
     pub host: Option<String>,
@@ -15,7 +15,7 @@ pub(super) struct LegacyAddress {
 }
 
 impl LegacyAddress {
-    /// From `host.name` and `port`, unless `listeners` overrides them.
+    /// Reads `host.name` and `port`, unless `listeners` overrides them.
     pub fn bound(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<LegacyAddress, ConfigError> {
         if is_overridden(settings, [node::HOST_NAME, node::PORT], node::LISTENERS.name(), warnings) {
             return Ok(LegacyAddress::default());
@@ -23,7 +23,8 @@ impl LegacyAddress {
         let host = settings.text(node::HOST_NAME).map(|text| {
             parse_host(text).ok_or_else(|| settings.reject(node::HOST_NAME, "a host name or address, without a port"))
         });
-        let port = settings.text(node::PORT).map(|text| text.parse().map_err(|_| settings.reject(node::PORT, A_PORT)));
+        let port =
+            settings.text(node::PORT).map(|text| text.parse().map_err(|_| settings.reject(node::PORT, ALLOWED_PORTS)));
         Ok(LegacyAddress { host: host.transpose()?.filter(|host| !is_wildcard(host)), port: port.transpose()? })
     }
 }
@@ -60,7 +61,7 @@ pub(super) fn advertised_entry(
     let host = settings.text(keys[0]).and_then(parse_host).filter(|host| !is_wildcard(host));
     let port: Option<u16> = settings.text(keys[1]).and_then(|text| text.parse().ok());
     let a_host = "a name or address that clients can connect to, without a port";
-    for (key, is_usable, allowed) in [(keys[0], host.is_some(), a_host), (keys[1], port.is_some(), A_PORT)] {
+    for (key, is_usable, allowed) in [(keys[0], host.is_some(), a_host), (keys[1], port.is_some(), ALLOWED_PORTS)] {
         if !is_usable && settings.text(key).is_some() {
             warnings.extend(ignored(settings, key, &format!("it is not {allowed}")));
         }

@@ -1,11 +1,10 @@
-//! Derives a node's listeners from `listeners`, `advertised.listeners` and the settings around
-//! them: which sockets to open, which are for clients, brokers and controllers, and which addresses
-//! to advertise.
+//! Derives a node's listeners from `listeners`, `advertised.listeners` and related settings: which sockets to open,
+//! which are for clients, brokers and controllers, and which addresses to advertise.
 
 use raftsman_settings::{List, Setting, node};
 use raftsman_types::StableSort;
 
-use super::authentication::{authenticates, is_closed};
+use super::authentication::{authenticates, is_secured};
 use super::defaults;
 use super::endpoint::{Endpoint, parse_host_port};
 use super::legacy::{self, LegacyAddress};
@@ -35,25 +34,25 @@ pub struct ListenerMap {
     /// The node's other listeners of `controller.listener.names`, each with its advertised address.
     pub secondary_controllers: Vec<(Endpoint, Endpoint)>,
     pub controller_binding: ControllerBinding,
-    /// Whether wildcards leave out IPv6, as `-Djava.net.preferIPv4Stack=true` asks.
+    /// Whether wildcard addresses exclude IPv6, as requested by `-Djava.net.preferIPv4Stack=true`.
     pub is_ipv4_only: bool,
 }
 
 /// Where the address of the quorum's controller listener comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ControllerBinding {
-    /// It is in `listeners`.
+    /// The listener is in `listeners`.
     Configured,
-    /// The node added it. Its host may be that of a proxy, or resolve to loopback on this machine
-    /// only. The node then binds `fallback`, which exists only if it grants no access that the
-    /// node's other listeners deny.
+    /// The node added the listener. Its host may be a proxy's, or resolve to loopback on this machine only. In
+    /// those cases the node binds `fallback`, which is set only if it grants no access that the node's other
+    /// listeners deny.
     Added { fallback: Option<Endpoint> },
-    /// The node added it on all interfaces, as the release did that wrote its data.
+    /// The node added the listener on all interfaces, like the release that wrote the node's data.
     Inherited,
 }
 
 /// The roles of the node whose listeners are derived.
-pub(crate) struct RolesWanted {
+pub(crate) struct ListenerRoles {
     pub broker: bool,
     pub controller: bool,
 }
@@ -63,7 +62,7 @@ impl ListenerMap {
     /// listeners with an empty host. Its argument says whether `advertised.listeners` asks for that name.
     pub(crate) fn derive(
         settings: &Settings,
-        roles: RolesWanted,
+        roles: ListenerRoles,
         has_earlier_data: bool,
         own_host: impl Fn(bool) -> String,
         warnings: &mut Vec<Warning>,
@@ -77,7 +76,7 @@ impl ListenerMap {
             defaults::controller_listener(settings, (&roles, name), (&listeners, &configured), || own_host(true))
         });
         listeners.extend(added.clone());
-        reject_repeats(settings, &listeners)?;
+        reject_duplicates(settings, &listeners)?;
         let mut protocols = Protocols::derive(settings, &controller_names)?;
         for listener in &listeners {
             protocols.require(settings, &listener.name)?;
@@ -130,11 +129,11 @@ impl ListenerMap {
         Ok(ListenerMap { controller_binding: ControllerBinding::Added { fallback }, ..map })
     }
 
-    /// Whether the `added` listener on all interfaces would grant no access that the configuration denies.
+    /// Whether the `added` listener can bind all interfaces without granting access that the configuration denies.
     fn may_widen(&self, settings: &Settings, added: &Endpoint) -> Result<bool, ConfigError> {
         let is_restricted = settings.is_given(node::LISTENERS)
             || LegacyAddress::bound(settings, &mut Vec::new())?.host.is_some()
-            || (is_closed(settings, self)? && !authenticates(settings, self, &added.name)?);
+            || (is_secured(settings, self)? && !authenticates(settings, self, &added.name)?);
         Ok(!is_restricted)
     }
 
@@ -173,7 +172,7 @@ fn has_quorum_port(settings: &Settings, listener: &Endpoint) -> bool {
     lists.concat().iter().any(|address| address.ends_with(&format!(":{}", listener.port)))
 }
 
-/// This machine's name, looked up when it is first needed and then remembered.
+/// This machine's host name, looked up on first use and then cached.
 struct OwnHost<F> {
     look_up: Option<F>,
     name: String,
@@ -209,7 +208,7 @@ impl<F: FnOnce() -> String> OwnHost<F> {
 /// The value of `listeners`, or else the client listeners that other settings imply.
 fn configured_listeners(
     settings: &Settings,
-    roles: &RolesWanted,
+    roles: &ListenerRoles,
     (advertised, controller_names): (&[Endpoint], &[String]),
     warnings: &mut Vec<Warning>,
 ) -> Result<Vec<Endpoint>, ConfigError> {
@@ -238,7 +237,7 @@ fn configured_listeners(
 
 fn parse_list(settings: &Settings, key: Setting<List>) -> Result<Vec<Endpoint>, ConfigError> {
     let reject = |text: &str| {
-        // Most often only the name is missing.
+        // Usually only the listener name is missing.
         let example = match parse_host_port(text) {
             Some(_) => format!("PLAINTEXT://{text}"),
             None if key.name() == node::LISTENERS.name() => "PLAINTEXT://:9092,CONTROLLER://:9093".to_owned(),
@@ -249,7 +248,7 @@ fn parse_list(settings: &Settings, key: Setting<List>) -> Result<Vec<Endpoint>, 
     settings.list(key).into_iter().map(|text| Endpoint::parse(text).ok_or_else(|| reject(text))).collect()
 }
 
-fn reject_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), ConfigError> {
+fn reject_duplicates(settings: &Settings, listeners: &[Endpoint]) -> Result<(), ConfigError> {
     for (i, listener) in listeners.iter().enumerate() {
         for earlier in &listeners[..i] {
             if earlier.name == listener.name {
@@ -269,7 +268,7 @@ fn reject_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), Con
 
 fn check_roles(
     settings: &Settings,
-    roles: &RolesWanted,
+    roles: &ListenerRoles,
     controllers: &[Endpoint],
     brokers: &[Endpoint],
     controller_names: &[String],

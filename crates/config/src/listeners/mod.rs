@@ -11,11 +11,11 @@ mod tls;
 mod upgrade;
 mod warnings;
 
-pub(super) use authentication::{is_closed, unauthenticated};
+pub(super) use authentication::{is_secured, unauthenticated};
 pub(super) use defaults::own_voter;
 pub(super) use endpoint::is_loopback;
 pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
-pub(super) use map::RolesWanted;
+pub(super) use map::ListenerRoles;
 pub use map::{ControllerBinding, ListenerMap};
 pub use sasl::client_credentials;
 #[cfg(test)]

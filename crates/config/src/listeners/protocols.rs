@@ -1,4 +1,4 @@
-//! The security protocol of each listener, and the one that it had before its cluster was secured.
+//! Each listener's security protocol, and the protocol that it used before the cluster was secured.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use raftsman_settings::{Setting, node};
 
 use crate::input::{ConfigError, Settings};
 
-/// The security protocols of a cluster's listeners, by their names in upper case. A node also needs
-/// those of listeners that it only connects to.
+/// The security protocols of a cluster's listeners, by upper-case listener name. Includes listeners that this node
+/// only connects to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Protocols {
-    /// As they are written, because entries that no node uses may have any value.
+    /// Unparsed, because entries that no node uses may have any value.
     current: BTreeMap<String, String>,
     previous: BTreeMap<String, PreviousProtocol>,
-    /// Whether this node connects to others with their previous protocol.
+    /// Whether this node connects to other nodes with their previous protocol.
     pub dials_previous: bool,
 }
 
@@ -49,12 +49,12 @@ impl Protocols {
         Ok(protocols)
     }
 
-    /// `None` if the map has no valid entry.
+    /// Returns `None` if the map has no valid entry for the listener.
     pub fn of(&self, listener: &str) -> Option<SecurityProtocol> {
         SecurityProtocol::from_name(self.current.get(listener)?)
     }
 
-    /// The protocol that a listener accepts beside its own.
+    /// The protocol that a listener accepts in addition to its current one.
     pub fn previous(&self, listener: &str) -> Option<PreviousProtocol> {
         self.previous.get(listener).copied()
     }
@@ -74,13 +74,13 @@ impl Protocols {
         })
     }
 
-    /// Checks the protocol with which a broker reaches controllers. Without an entry it is PLAINTEXT.
+    /// Validates the protocol with which a broker reaches controllers. It defaults to PLAINTEXT.
     pub(super) fn require_or_assume(&mut self, settings: &Settings, name: &str) -> Result<(), ConfigError> {
         self.current.entry(name.to_owned()).or_insert_with(|| "PLAINTEXT".to_owned());
         self.require(settings, name).map(drop)
     }
 
-    /// Says that the cluster is not closed yet, as long as a previous protocol is accepted.
+    /// Warns that the cluster is not secured while a previous protocol is still accepted.
     pub(super) fn warning(&self) -> Option<String> {
         let (map, dial) = (node::PREVIOUS_SECURITY_PROTOCOL_MAP, node::PREVIOUS_SECURITY_PROTOCOL_DIAL_ENABLE);
         if self.previous.is_empty() {

@@ -10,19 +10,19 @@ use raftsman_settings::{Setting, listener, node};
 use super::map::ListenerMap;
 use crate::input::{ConfigError, Settings, Warning};
 
-/// The names under which the HTTP listeners have settings of their own.
+/// The listener names that prefix the settings of the HTTP listeners.
 pub const CONSOLE: &str = "CONSOLE";
 pub const HEALTH: &str = "HEALTH";
 pub const PROXY: &str = "PROXY";
 pub const REGISTRY: &str = "REGISTRY";
-pub(super) const OF_HTTP: [&str; 4] = [CONSOLE, HEALTH, PROXY, REGISTRY];
+pub(super) const HTTP_LISTENERS: [&str; 4] = [CONSOLE, HEALTH, PROXY, REGISTRY];
 
 const CLIENT_AUTH: Setting<String> = node::SSL_CLIENT_AUTH;
-/// The settings that give a listener its key.
+/// The settings that give a listener its private key.
 const KEYS: [Setting<String>; 2] = [node::SSL_KEYSTORE_LOCATION, node::SSL_KEYSTORE_KEY];
 
-/// The settings of TLS on a listener: each key is the listener's own if that is set, else the
-/// general one. `altered` are settings that were altered while the node runs.
+/// Returns a listener's TLS settings. A per-listener key takes precedence over the general one. `altered` holds the
+/// dynamic settings.
 ///
 /// # Errors
 /// A value is not allowed.
@@ -32,7 +32,7 @@ pub fn tls_settings(
     name: &str,
     altered: &BTreeMap<String, String>,
 ) -> Result<TlsSettings, ConfigError> {
-    // Clients that log in need a certificate only if their listener says so itself (KIP-684).
+    // SASL clients need a certificate only if the per-listener setting requires one (KIP-684).
     let is_ssl = listeners.protocols.of(name) == Some(SecurityProtocol::Ssl);
     let lookup = |key: &str| {
         let own = listener::name_of(name, key);
@@ -45,8 +45,8 @@ pub fn tls_settings(
     Ok(if name == listeners.inter_broker || name == listeners.of_controllers { tls.between_nodes() } else { tls })
 }
 
-/// Whether an HTTP listener serves TLS. It does if it has a key of its own, unless that belongs to
-/// a Kafka listener of the same name.
+/// Whether an HTTP listener serves TLS. That requires a per-listener private key, and no Kafka listener of the same
+/// name, to which the key would belong.
 pub fn is_https(settings: &Settings, listeners: &ListenerMap, name: &str) -> bool {
     listeners.protocols.of(name).is_none() && KEYS.iter().any(|key| settings.is_given(&key.of_listener(name)))
 }
@@ -54,39 +54,42 @@ pub fn is_https(settings: &Settings, listeners: &ListenerMap, name: &str) -> boo
 /// Whether a listener of this name has TLS, on this node or on another.
 pub(super) fn has_tls(settings: &Settings, listeners: &ListenerMap, name: &str) -> bool {
     listeners.protocols.of(name).is_some_and(SecurityProtocol::has_tls)
-        || (OF_HTTP.contains(&name) && is_https(settings, listeners, name))
+        || (HTTP_LISTENERS.contains(&name) && is_https(settings, listeners, name))
 }
 
-/// Fails startup if a setting promises TLS or client certificates and cannot give them. Other
-/// settings without effect get a warning.
+/// Fails startup if a setting promises TLS or client certificates but has no effect. Other ineffective settings
+/// cause a warning.
 pub(crate) fn check_effect(
     settings: &Settings,
     listeners: &ListenerMap,
     warnings: &mut Vec<Warning>,
 ) -> Result<(), ConfigError> {
-    let in_vain = |key: &str, why: String| {
+    let reject_ineffective = |key: &str, why: String| {
         let from = settings.keys().find(|(given, _)| *given == key).map(|(_, from)| format!(" ({from})"));
         Err(ConfigError::Contradiction(format!("{key}{} cannot protect anything: {why}", from.unwrap_or_default())))
     };
     let turn_on = "map it to SSL or SASL_SSL in listener.security.protocol.map, or remove the setting";
     let is_required = |key: &str| settings.as_written(key).is_some_and(|value| value.eq_ignore_ascii_case("required"));
-    let with_tls = || listeners.protocols.names().chain(OF_HTTP).filter(|n| has_tls(settings, listeners, n));
+    let with_tls = || listeners.protocols.names().chain(HTTP_LISTENERS).filter(|n| has_tls(settings, listeners, n));
     for (key, _) in settings.keys() {
         if let Some((name, _)) = CLIENT_AUTH.listener_in(key).filter(|_| is_required(key))
             && !with_tls().any(|with_tls| listener::strip(key, with_tls) == Some(CLIENT_AUTH.name()))
         {
-            return in_vain(key, format!("no listener {name} has TLS; write its name in lower case, {turn_on}"));
+            return reject_ineffective(
+                key,
+                format!("no listener {name} has TLS; write its name in lower case, {turn_on}"),
+            );
         }
         let has_key =
             |name: &&str| listener::strip(key, name).is_some_and(|rest| KEYS.iter().any(|k| k.name() == rest));
         if let Some(name) = listeners.used().find(has_key).filter(|name| !has_tls(settings, listeners, name)) {
-            return in_vain(key, format!("listener {name} has no TLS; {turn_on}"));
+            return reject_ineffective(key, format!("listener {name} has no TLS; {turn_on}"));
         }
     }
     let of = |protocol| listeners.used().filter(move |name| listeners.protocols.of(name) == Some(protocol));
     if is_required(CLIENT_AUTH.name()) {
         if of(SecurityProtocol::Ssl).chain(of(SecurityProtocol::SaslSsl)).next().is_none() {
-            return in_vain(CLIENT_AUTH.name(), format!("no listener has TLS; choose one and {turn_on}"));
+            return reject_ineffective(CLIENT_AUTH.name(), format!("no listener has TLS; choose one and {turn_on}"));
         }
         for name in of(SecurityProtocol::SaslSsl).filter(|name| !settings.is_given(&CLIENT_AUTH.of_listener(name))) {
             warnings.push(Warning::Assumed(format!(
@@ -96,7 +99,7 @@ pub(crate) fn check_effect(
             )));
         }
     }
-    if !listeners.used().chain(OF_HTTP).any(|name| has_tls(settings, listeners, name)) {
+    if !listeners.used().chain(HTTP_LISTENERS).any(|name| has_tls(settings, listeners, name)) {
         let stores = KEYS.into_iter().chain([node::SSL_TRUSTSTORE_LOCATION, node::SSL_TRUSTSTORE_CERTIFICATES]);
         warnings.extend(stores.filter(|key| settings.is_given(*key)).map(|key| {
             Warning::Assumed(format!(

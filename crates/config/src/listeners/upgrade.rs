@@ -5,11 +5,11 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A file in the directories of a node that has run with the restricted binding.
+/// A marker file in the data directories of a node that has run with the restricted binding.
 const MARKER: &str = ".restricted-controller-listener";
 
-/// Whether the node has joined a cluster, but has never run with the restricted binding. A
-/// directory that cannot be read counts as empty, which leads to the restricted binding.
+/// Whether the node has joined a cluster, but has never run with the restricted binding. An unreadable directory is
+/// treated as empty, which selects the restricted binding.
 pub(crate) fn has_earlier_data<'a>(mut directories: impl Iterator<Item = &'a PathBuf> + Clone) -> bool {
     let has_joined = |directory: &PathBuf| {
         let properties = fs::read_to_string(directory.join("meta.properties"));

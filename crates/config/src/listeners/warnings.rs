@@ -5,7 +5,7 @@ use raftsman_net::TlsSettings;
 use raftsman_settings::{ConfigKey, listener, node};
 
 use super::map::ListenerMap;
-use super::tls::{OF_HTTP, has_tls};
+use super::tls::{HTTP_LISTENERS, has_tls};
 use crate::input::{JAAS, Settings, Warning};
 
 pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
@@ -17,7 +17,7 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
                 && has_tls(settings, listeners, name)
         };
         if of_controller == Some(node::MAX_CONNECTIONS.name())
-            || listeners.protocols.names().chain(OF_HTTP).any(is_of_tls)
+            || listeners.protocols.names().chain(HTTP_LISTENERS).any(is_of_tls)
             || listeners
                 .used()
                 .filter_map(|name| listener::strip(key, name))

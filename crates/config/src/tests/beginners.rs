@@ -1,5 +1,4 @@
-//! Configurations that people bring from tutorials and from elsewhere: each works, or one message
-//! says what to change.
+//! Configurations copied from tutorials and similar sources. Each works, or one message says what to change.
 
 use crate::{ConfigError, ServerConfig, Warning};
 
@@ -35,7 +34,7 @@ fn a_compose_environment_from_the_time_of_zookeeper_starts_a_node() {
     assert_eq!(listeners(&config), ["PLAINTEXT://:29092", "PLAINTEXT_HOST://:9092", "CONTROLLER://127.0.0.1:9093"]);
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(warnings[0].contains("there is no ZooKeeper"), "{warnings:?}");
-    // The same with listeners, and one of them on the usual port of controllers.
+    // The same with `listeners`, one of which uses the default controller port.
     let listening =
         [&env[..], &[("KAFKA_LISTENERS", "PLAINTEXT://0.0.0.0:29092,PLAINTEXT_HOST://0.0.0.0:9093")]].concat();
     let (config, _) = load("", &listening).unwrap();

@@ -1,4 +1,4 @@
-//! A node listens no more widely than its configuration asks, and names what it leaves unauthenticated.
+//! A node binds no more interfaces than its configuration asks for, and reports its unauthenticated listeners.
 
 use raftsman_settings::node;
 

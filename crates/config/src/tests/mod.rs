@@ -194,7 +194,7 @@ fn warnings_name_the_key_and_where_it_was_set() {
     }
 }
 
-/// Each file is rejected in one line with all these parts.
+/// Asserts that each file is rejected with a one-line message that contains all the given parts.
 fn assert_errors_name(cases: &[(String, &[&str])]) {
     for (file, parts) in cases {
         let error = load(file, &[], &[]).expect_err(file).to_string();

@@ -1,4 +1,4 @@
-//! Settings that protect a node either work or end the start, and no message shows a secret.
+//! Security settings either work or fail at startup, and no message shows a secret.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +16,7 @@ const PROVIDERS: &str = "config.providers=env, file,dir,vault\n\
 const SASL: &str = "listeners=OUT://h:1,CONTROLLER://h:2\nsasl.enabled.mechanisms=PLAIN\n\
     sasl.mechanism.inter.broker.protocol=PLAIN\nlistener.security.protocol.map=OUT:SASL_PLAINTEXT\n";
 
-/// The password of ann on the listener OUT, or why the node does not start.
+/// The password of user `ann` on listener OUT, or the startup error.
 fn password(file: &str, env: &[(&str, &str)]) -> Result<String, String> {
     let (config, warnings) = load(&format!("{SASL}{file}"), &[], env).map_err(|error| error.to_string())?;
     assert_eq!(warnings, []);
@@ -24,7 +24,7 @@ fn password(file: &str, env: &[(&str, &str)]) -> Result<String, String> {
 }
 
 #[test]
-fn a_placeholder_is_resolved_or_ends_the_start() {
+fn a_placeholder_is_resolved_or_fails_at_startup() {
     let root = tempfile::tempdir().unwrap();
     let at = root.path().display();
     fs::create_dir(root.path().join("open")).unwrap();
@@ -115,7 +115,7 @@ fn users_come_from_a_jaas_file_unless_the_listener_has_its_own() {
 }
 
 #[test]
-fn settings_that_promise_protection_end_the_start() {
+fn settings_that_promise_protection_fail_at_startup() {
     for line in [
         "allow.everyone.if.no.acl.found=false",
         "ssl.client.auth=required",

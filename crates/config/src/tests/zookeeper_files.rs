@@ -1,4 +1,4 @@
-//! Brokers from a file for ZooKeeper, to which only `controller.quorum.voters` was added.
+//! Brokers with a ZooKeeper-era configuration, to which only `controller.quorum.voters` was added.
 
 use super::load_path;
 use crate::ServerConfig;

@@ -6,23 +6,27 @@ use raftsman_settings::node;
 
 use super::modules::ModuleOptions;
 use super::oauth;
-use super::values::{CredentialValues, OfClient};
+use super::values::{ClientValues, CredentialValues};
 
 const KERBEROS: &str = "GSSAPI";
 
-/// The login in a client's properties. `property` is only asked for keys that have an effect.
+/// Reads the SASL credentials from a client's properties. `property` is called only for keys that have an effect.
 ///
 /// # Errors
-/// What is missing or not supported. No secret is quoted.
+/// A setting is missing or unsupported. The message quotes no secret.
 pub fn client_credentials(
     property: impl Fn(&str) -> Option<String>,
     redaction: &Redaction,
 ) -> Result<SaslCredentials, String> {
     let name = property("sasl.mechanism").filter(|name| !name.is_empty());
     let mechanism = name.as_deref().and_then(Mechanism::from_name).ok_or_else(|| {
-        format!("{}: set sasl.mechanism to one of {}", not_served(name.as_deref().unwrap_or(KERBEROS)), served())
+        format!(
+            "{}: set sasl.mechanism to one of {}",
+            unsupported_message(name.as_deref().unwrap_or(KERBEROS)),
+            served()
+        )
     })?;
-    let values = OfClient(&property, redaction);
+    let values = ClientValues(&property, redaction);
     let module = ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?;
     Ok(auth(&values, mechanism, module)?.with_redaction(redaction.clone()))
 }
@@ -55,12 +59,12 @@ pub(super) fn auth(
     })
 }
 
-/// The names of all mechanisms.
+/// The names of all supported mechanisms, separated by commas.
 pub(super) fn served() -> String {
     Mechanism::ALL.map(Mechanism::name).join(", ")
 }
 
-pub(super) fn not_served(name: &str) -> String {
+pub(super) fn unsupported_message(name: &str) -> String {
     let known_as = if name.eq_ignore_ascii_case(KERBEROS) { " (Kerberos, Kafka's default)" } else { "" };
     format!("the SASL mechanism {name}{known_as} is not supported")
 }

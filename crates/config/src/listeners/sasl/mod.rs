@@ -19,7 +19,7 @@ use raftsman_types::CollectMap;
 
 pub use self::client::client_credentials;
 use self::modules::ModuleOptions;
-use self::values::OfListener;
+use self::values::ListenerValues;
 use crate::input::{ConfigError, Settings};
 
 /// Log filters refer to this name.
@@ -28,12 +28,12 @@ const LOGGER: &str = "raftsman_server::config::listeners::sasl";
 /// The prefix of options that name a user and hold the password.
 const USER_PREFIX: &str = "user_";
 
-/// The user name and password of a single node that has none configured. Only this process knows them.
+/// Generated credentials for a single node that has none configured. Only this process knows them.
 static GENERATED: LazyLock<(String, String)> = LazyLock::new(|| {
     (format!("raftsman-node-{:016x}", rand::random::<u64>()), format!("{:032x}", rand::random::<u128>()))
 });
 
-/// What a node connects to.
+/// The kind of listener that a node connects to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeTraffic {
     InterBroker,
@@ -42,11 +42,11 @@ pub enum NodeTraffic {
     Controller,
 }
 
-/// Checks the logins of a listener with SASL. `own` is this node's login at that listener, if it is
-/// one for nodes. Blocks while the keys of an OAuth provider are fetched.
+/// Creates the SASL server of a listener. `own` holds this node's credentials if nodes use that listener. Blocks
+/// while the OAuth provider's keys are fetched.
 ///
 /// # Errors
-/// The settings are incomplete, or those keys cannot be fetched.
+/// The settings are incomplete, or the provider's keys cannot be fetched.
 pub fn sasl_server(
     settings: &Settings,
     listener: &str,
@@ -65,8 +65,8 @@ pub(crate) fn sasl_settings(
     listener: &str,
     own: Option<&SaslCredentials>,
 ) -> Result<SaslSettings, ConfigError> {
-    let of = |mechanism| OfListener { settings, listener, mechanism };
-    // What holds for the whole listener may have the prefix of PLAIN, too.
+    let of = |mechanism| ListenerValues { settings, listener, mechanism };
+    // Listener-wide settings may also carry the prefix of the PLAIN mechanism.
     let whole = of(Mechanism::Plain);
     let max_receive_bytes = settings.given_number(&whole.key(node::SASL_SERVER_MAX_RECEIVE_SIZE))?;
     let failure_delay = settings.number(&whole.key(node::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS))?;
@@ -81,7 +81,7 @@ pub(crate) fn sasl_settings(
     };
     let enabled = enabled_mechanisms(whole, own)?;
     for &mechanism in &enabled {
-        // Earlier releases served only PLAIN, and started whatever stood beside it.
+        // Earlier releases supported only PLAIN, and started regardless of the other enabled mechanisms.
         let is_required = mechanism == Mechanism::Plain
             || !enabled.contains(&Mechanism::Plain)
             || own.is_some_and(|own| own.mechanism() == mechanism);
@@ -98,9 +98,9 @@ pub(crate) fn sasl_settings(
     Ok(sasl)
 }
 
-/// What makes a listener accept other clients than Kafka does with the same settings.
+/// Describes where a listener accepts different clients than Kafka does with the same settings.
 pub fn sasl_differences(settings: &Settings, listener: &str, server: &SaslServer) -> Vec<String> {
-    let of = |mechanism| OfListener { settings, listener, mechanism };
+    let of = |mechanism| ListenerValues { settings, listener, mechanism };
     let offers = |mechanism| server.mechanisms().any(|offered| offered == mechanism);
     let key = of(Mechanism::Plain).key(node::SASL_ENABLED_MECHANISMS);
     let lost = settings.list(&key).into_iter().filter(|name| !Mechanism::from_name(name).is_some_and(offers));
@@ -128,9 +128,9 @@ pub fn sasl_differences(settings: &Settings, listener: &str, server: &SaslServer
 /// is fetched.
 ///
 /// # Errors
-/// Why the settings provide none.
+/// The settings provide no usable credentials.
 pub fn trial_credentials(settings: &Settings, listener: &str, mechanism: Mechanism) -> Result<SaslCredentials, String> {
-    let values = OfListener { settings, listener, mechanism };
+    let values = ListenerValues { settings, listener, mechanism };
     let module = ModuleOptions::of_listener(values).map_err(|error| error.to_string())?;
     if mechanism == Mechanism::Plain {
         let user = plain_users(listener, module).ok().and_then(|mut users| users.pop_first());
@@ -151,9 +151,14 @@ pub fn is_generated(auth: &SaslCredentials) -> bool {
     auth.user_name().is_some_and(|name| *name == GENERATED.0)
 }
 
-/// Adds a mechanism. After an error nothing is changed.
-fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool, is_only: bool) -> Result<(), ConfigError> {
-    let OfListener { settings, listener, mechanism } = values;
+/// Adds a mechanism to `sasl`, which stays unchanged on error.
+fn offer(
+    sasl: &mut SaslSettings,
+    values: ListenerValues<'_>,
+    is_required: bool,
+    is_only: bool,
+) -> Result<(), ConfigError> {
+    let ListenerValues { settings, listener, mechanism } = values;
     let module = ModuleOptions::of_listener(values)?;
     let lifetime = Duration::from_millis(settings.number(&values.key(node::CONNECTIONS_MAX_REAUTH_MS))?);
     match mechanism {
@@ -185,26 +190,29 @@ fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool, is_
     Ok(())
 }
 
-/// Mechanisms that are not served are left out, because Kafka's default is one of them.
-fn enabled_mechanisms(values: OfListener<'_>, own: Option<&SaslCredentials>) -> Result<Vec<Mechanism>, ConfigError> {
-    let OfListener { settings, listener, .. } = values;
+/// The listener's enabled mechanisms. Unsupported ones are skipped, because Kafka's default (GSSAPI) is one of them.
+fn enabled_mechanisms(
+    values: ListenerValues<'_>,
+    own: Option<&SaslCredentials>,
+) -> Result<Vec<Mechanism>, ConfigError> {
+    let ListenerValues { settings, listener, .. } = values;
     let key = values.key(node::SASL_ENABLED_MECHANISMS);
-    let (mut enabled, mut unserved) = (Vec::new(), Vec::new());
+    let (mut enabled, mut unsupported) = (Vec::new(), Vec::new());
     for name in settings.list(&key) {
         match Mechanism::from_name(name) {
             Some(mechanism) if enabled.contains(&mechanism) => {}
             Some(mechanism) => enabled.push(mechanism),
-            None => unserved.push(client::not_served(name)),
+            None => unsupported.push(client::unsupported_message(name)),
         }
     }
     if enabled.is_empty() {
-        let why = format!("{}: set {key} to one or more of {}", unserved.join(", "), client::served());
+        let why = format!("{}: set {key} to one or more of {}", unsupported.join(", "), client::served());
         return Err(of_listener(listener, &why));
     }
     if let Some(own) = own.map(SaslCredentials::mechanism).filter(|own| !enabled.contains(own)) {
         return Err(of_listener(listener, &format!("nodes authenticate there with {own}, so add it to {key}")));
     }
-    for why in unserved {
+    for why in unsupported {
         tracing::warn!(target: LOGGER, "listener {listener}: {why}, although {key} has it");
     }
     Ok(enabled)
@@ -225,19 +233,20 @@ fn plain_users(listener: &str, module: ModuleOptions) -> Result<BTreeMap<String,
     Ok(users)
 }
 
-/// How this node authenticates at the listener of that name on other nodes. Blocks while an OAuth
+/// Returns the credentials that this node presents to the named listener of other nodes. Blocks while an OAuth
 /// token is fetched, so that the node's user name is known.
 ///
 /// # Errors
-/// The settings are incomplete, or the provider gives no token.
+/// The settings are incomplete, or the provider issues no token.
 pub fn auth(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result<SaslCredentials, ConfigError> {
     let key = match traffic {
         NodeTraffic::InterBroker | NodeTraffic::SingleNode => node::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
         NodeTraffic::Controller => node::SASL_MECHANISM_CONTROLLER_PROTOCOL,
     };
     let name = settings.text(key).unwrap_or_default();
-    let allowed = || settings.reject(key, format!("one of {}, because {}", client::served(), client::not_served(name)));
-    let values = OfListener { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
+    let allowed =
+        || settings.reject(key, format!("one of {}, because {}", client::served(), client::unsupported_message(name)));
+    let values = ListenerValues { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
     let mut module = ModuleOptions::of_listener(values)?;
     if traffic == NodeTraffic::SingleNode && values.mechanism != Mechanism::OauthBearer && module.lacks_credentials() {
         tracing::warn!(target: LOGGER, "{} has no username and password: set them before you add a broker", module.place);

@@ -8,10 +8,10 @@ use raftsman_settings::node;
 use raftsman_settings::syntax::jaas::{self, LoginModule};
 use raftsman_types::CollectMap;
 
-use super::values::OfListener;
+use super::values::ListenerValues;
 use crate::input::{ConfigError, JaasFile, JavaOptions};
 
-/// Kerberos is not served, but its module may stand beside others in a JAAS file.
+/// Kerberos is not supported, but a JAAS file may list its module among others.
 const KERBEROS_MODULE: &str = "Krb5LoginModule";
 
 const CREDENTIALS: [&str; 2] = ["username", "password"];
@@ -20,7 +20,7 @@ pub(super) type Options = BTreeMap<String, String>;
 
 /// The options of the login modules for one mechanism.
 pub(super) struct ModuleOptions {
-    /// Where they are set, or else where they can be.
+    /// Where the options are set, or else where they can be set. Used in messages.
     pub place: String,
     /// `None` if there is no module for that mechanism.
     pub options: Option<Options>,
@@ -36,9 +36,9 @@ fn module_of(mechanism: Mechanism) -> (&'static str, &'static str, &'static str)
 }
 
 impl ModuleOptions {
-    /// The order is Kafka's, followed by the keys without a mechanism, which Kafka ignores.
-    pub fn of_listener(values: OfListener<'_>) -> Result<ModuleOptions, ConfigError> {
-        let OfListener { settings, listener, mechanism } = values;
+    /// Searches in Kafka's order, and then in the keys without a mechanism prefix, which Kafka ignores.
+    pub fn of_listener(values: ListenerValues<'_>) -> Result<ModuleOptions, ConfigError> {
+        let ListenerValues { settings, listener, mechanism } = values;
         let [own, of_mechanism, of_listener, general] =
             node::SASL_JAAS_CONFIG.authentication_names(listener, mechanism.name());
         let in_settings = |keys: [&Prefixed<String>; 2]| {
@@ -62,8 +62,8 @@ impl ModuleOptions {
         ModuleOptions::among(place, modules, mechanism).map_err(ConfigError::Contradiction)
     }
 
-    /// From a client's `sasl.jaas.config`, else from the section `KafkaClient` of the JAAS file that
-    /// the environment names.
+    /// Reads a client's `sasl.jaas.config`, or else the `KafkaClient` section of the JAAS file that the environment
+    /// names.
     pub fn of_client(jaas_config: Option<&str>, mechanism: Mechanism) -> Result<ModuleOptions, String> {
         let key = node::SASL_JAAS_CONFIG;
         let (place, modules) = match JaasFile::named_in(&JavaOptions::of_process()) {
@@ -78,7 +78,7 @@ impl ModuleOptions {
         ModuleOptions::among(place, modules, mechanism)
     }
 
-    /// As in Kafka, the first module that has an option counts.
+    /// Merges the options of `modules`. As in Kafka, the first module that has an option takes precedence.
     fn among(place: String, modules: Vec<LoginModule>, mechanism: Mechanism) -> Result<ModuleOptions, String> {
         let is_known =
             |class: &str| class == KERBEROS_MODULE || Mechanism::ALL.iter().any(|m| module_of(*m).1 == class);
@@ -99,7 +99,7 @@ impl ModuleOptions {
         });
         let options = own.into_iter().chain(shared).map(|module| module.options);
         let options = options.reduce(|first, later| later.into_iter().chain(first).collect_map());
-        // A template that nobody has filled in gives a password that everybody can guess.
+        // An unresolved template placeholder would be a password that anyone can guess.
         match options.iter().flatten().find(|(_, value)| value.starts_with("${") && value.ends_with('}')) {
             Some((name, _)) => Err(format!(
                 "{place}: the value of {name} is a placeholder that nothing has replaced: write ${{env:NAME}} and set \
@@ -109,7 +109,7 @@ impl ModuleOptions {
         }
     }
 
-    /// Whether there is a module, and it has neither a user name nor a password.
+    /// Whether a login module exists, but has neither a user name nor a password.
     pub fn lacks_credentials(&self) -> bool {
         self.options.as_ref().is_some_and(|options| CREDENTIALS.iter().all(|name| !options.contains_key(*name)))
     }

@@ -1,4 +1,4 @@
-//! The settings of OAUTHBEARER: which tokens a listener accepts, and where a client gets its own.
+//! OAUTHBEARER settings: which tokens a listener accepts, and where a client gets its token.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ const NO_KEYS: &str = "set sasl.oauthbearer.jwks.endpoint.url to the provider's 
      without its keys";
 const UNSECURED_VALIDATOR: &str =
     "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
-/// Kafka's classes for logging in and for checking tokens. What they do follows from other settings.
-const KAFKAS_CLASSES: [&str; 12] = [
+/// Kafka's built-in login and token validation classes. Their behavior follows from other settings.
+const BUILT_IN_CLASSES: [&str; 12] = [
     "DefaultLogin",
     "AbstractLogin$DefaultLoginCallbackHandler",
     "SaslClientCallbackHandler",
@@ -29,20 +29,20 @@ const KAFKAS_CLASSES: [&str; 12] = [
     "DefaultJwtValidator",
     "BrokerJwtValidator",
 ];
-/// Kafka waits for a provider without a limit.
+/// The default connect and read timeout for a provider. Kafka has none.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MIN_KEYS_REFRESH: Duration = Duration::from_secs(1);
 
 pub(super) fn check_class(values: &impl CredentialValues, setting: Setting<String>) -> Result<(), String> {
     let Some(class) = values.text(setting) else { return Ok(()) };
     let name = class.strip_prefix("org.apache.kafka.common.security.").and_then(|rest| rest.rsplit('.').next());
-    if name.is_some_and(|name| KAFKAS_CLASSES.contains(&name)) {
+    if name.is_some_and(|name| BUILT_IN_CLASSES.contains(&name)) {
         return Ok(());
     }
     Err(format!("{setting}={class} is not supported, because Java classes are not run: remove it"))
 }
 
-/// There are no keys only if unsecured tokens are asked for.
+/// Returns the token validation rules and the key source, which is `None` only for unsecured tokens.
 pub(super) fn token_checks(
     values: &impl CredentialValues,
     options: &Options,
@@ -109,7 +109,7 @@ fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
     })
 }
 
-/// `None` if its URL is not set. As in Kafka, the `ssl.*` for https are options of the login module.
+/// Returns `None` if `url` is not set. As in Kafka, the `ssl.*` settings for HTTPS are options of the login module.
 fn provider(
     values: &impl CredentialValues,
     options: &Options,

@@ -72,7 +72,7 @@ fn a_node_has_a_mechanism_for_each_kind_of_traffic() {
 
 /// CVE-2023-25194, CVE-2025-27818.
 #[test]
-fn modules_and_classes_that_are_not_kafkas_end_the_start() {
+fn custom_modules_and_classes_fail_at_startup() {
     for class in ["JndiLoginModule", "LdapLoginModule", "OurLoginModule"] {
         let jaas = format!("sasl.jaas.config=com.sun.security.auth.module.{class} required password=hunter2;\n");
         for mechanism in Mechanism::ALL {
@@ -107,7 +107,7 @@ fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
 }
 
 #[test]
-fn what_stands_beside_plain_ends_the_start_only_if_nodes_use_it() {
+fn a_broken_mechanism_beside_plain_fails_at_startup_only_if_nodes_use_it() {
     let enabled = "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER,SCRAM-SHA-256\n";
     let scram = "listener.name.out.scram-sha-256.sasl.jaas.config=ScramLoginModule required password=\"hunter2\n";
     assert_eq!(listener(&[enabled, PLAIN, scram, KEYS, ISSUER]).unwrap().mechanisms, [(Mechanism::Plain, None)]);

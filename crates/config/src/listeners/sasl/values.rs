@@ -10,7 +10,7 @@ use raftsman_settings::{Setting, Value};
 use crate::input::{JavaOptions, Settings};
 
 pub(super) trait CredentialValues {
-    /// The value that was set, else the default. It is never empty.
+    /// The configured value, or else the default. Never an empty string.
     fn text<T>(&self, setting: Setting<T>) -> Option<String>;
 
     fn java_options(&self) -> JavaOptions;
@@ -37,20 +37,20 @@ pub(super) trait CredentialValues {
 
 /// A node's settings for one mechanism on one listener.
 #[derive(Clone, Copy)]
-pub(super) struct OfListener<'a> {
+pub(super) struct ListenerValues<'a> {
     pub settings: &'a Settings,
     pub listener: &'a str,
     pub mechanism: Mechanism,
 }
 
-impl OfListener<'_> {
-    /// The name whose value is in force.
+impl ListenerValues<'_> {
+    /// The prefixed form of the setting that takes precedence.
     pub fn key<T>(&self, setting: Setting<T>) -> Prefixed<T> {
         setting.of_authentication(self.listener, self.mechanism.name(), |key| self.settings.is_given(key))
     }
 }
 
-impl CredentialValues for OfListener<'_> {
+impl CredentialValues for ListenerValues<'_> {
     fn java_options(&self) -> JavaOptions {
         self.settings.java_options().clone()
     }
@@ -61,9 +61,9 @@ impl CredentialValues for OfListener<'_> {
 }
 
 /// A client's properties, which have the names and defaults of a node's settings.
-pub(super) struct OfClient<'a>(pub &'a dyn Fn(&str) -> Option<String>, pub &'a Redaction);
+pub(super) struct ClientValues<'a>(pub &'a dyn Fn(&str) -> Option<String>, pub &'a Redaction);
 
-impl CredentialValues for OfClient<'_> {
+impl CredentialValues for ClientValues<'_> {
     fn redaction(&self) -> Redaction {
         self.1.clone()
     }
