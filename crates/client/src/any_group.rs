@@ -10,7 +10,6 @@ use crate::{
     StreamsGroupDescription, StreamsMember,
 };
 
-/// Groups that are described at the same time.
 const MAX_CONCURRENT_GROUPS: usize = 16;
 
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
@@ -28,15 +27,15 @@ pub struct Group {
     pub described: GroupDescription,
     /// For a share group, the offsets of the first unfinished records.
     pub committed: Committed,
-    /// Records that a share group has not finished, as its coordinator counts them. Some behind the
-    /// first unfinished one may be finished.
+    /// The number of records that a share group has not finished, according to its coordinator. Records finish out
+    /// of order, so this can be less than the distance to the log end.
     pub unfinished: BTreeMap<TopicPartition, i64>,
     /// The partitions in which records of a share group can wait. `None` where their number is unknown.
     pub waiting: BTreeMap<TopicPartition, Option<crate::WaitingRecords>>,
 }
 
 impl Group {
-    /// The partitions that the group's members have or for which it has offsets.
+    /// The partitions that are assigned to a member or have offsets.
     pub fn partitions(&self) -> BTreeSet<&TopicPartition> {
         let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
         assigned.chain(self.committed.keys()).chain(self.unfinished.keys()).collect()
@@ -52,7 +51,7 @@ impl Kind {
         }
     }
 
-    /// A group that does not exist counts as one of consumers.
+    /// A nonexistent group is reported as a consumer group.
     pub async fn look_up(client: &Client, name: &str) -> Result<Kind, ClientError> {
         let listed = client.list_groups(&[], &[]).await?;
         Ok(listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of))
@@ -75,7 +74,7 @@ impl Kind {
     }
 }
 
-/// Asks the group's coordinator.
+/// Fetches a group's description and offsets from its coordinator.
 ///
 /// # Errors
 /// The coordinator does not respond, or rejects the request.
@@ -107,7 +106,8 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
     Ok(Group { kind, described, committed, unfinished, waiting })
 }
 
-/// Asks the groups' coordinators. A group that is gone or moving is left out. The result is ordered by name.
+/// Describes groups concurrently, and returns them sorted by name. Groups that cannot be described, for example
+/// after a deletion or during a coordinator change, are omitted.
 pub async fn ask_all(client: &Client, listed: &[GroupListing]) -> Vec<Group> {
     let mut groups = listed.iter();
     let mut asked = JoinSet::new();
@@ -127,7 +127,7 @@ pub async fn ask_all(client: &Client, listed: &[GroupListing]) -> Vec<Group> {
     }
 }
 
-/// A streams group as if its members were consumers: each reads the partitions of its active tasks.
+/// Presents a streams group as a consumer group, in which each member reads the partitions of its active tasks.
 fn of_streams(group: StreamsGroupDescription) -> GroupDescription {
     let partitions = |member: &StreamsMember| {
         let mut read = Vec::new();

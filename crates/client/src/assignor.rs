@@ -1,4 +1,4 @@
-//! Kafka's range and round-robin assignors: what a classic group's leader hands out.
+//! Kafka's range and round-robin assignors, which the leader of a classic group runs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use raftsman_types::CollectMap;
 /// The partitions of each member, by topic.
 pub(crate) type Assignment = BTreeMap<String, BTreeMap<Arc<str>, Vec<i32>>>;
 
-/// How a classic group's leader spreads partitions (`partition.assignment.strategy`).
+/// The assignment strategy of a classic group (`partition.assignment.strategy`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
     Range,
@@ -31,13 +31,13 @@ impl Assignor {
     ) -> Assignment {
         match self {
             Assignor::Range => assign_ranges(members, partitions),
-            Assignor::RoundRobin => assign_in_turn(members, partitions),
+            Assignor::RoundRobin => assign_round_robin(members, partitions),
         }
     }
 }
 
 /// Gives each partition to the next member that subscribes to its topic.
-fn assign_in_turn(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
+fn assign_round_robin(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
     let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
     let mut turns = members.iter().cycle();
     for (topic, count) in partitions {
@@ -51,8 +51,8 @@ fn assign_in_turn(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeM
     assignment
 }
 
-/// Cuts each topic's partitions into runs, one for each member subscribed to it in the order of their ids; the first
-/// members get one more where it does not come out even.
+/// Splits each topic's partitions into one range per subscribed member, in member ID order. If the split is uneven,
+/// the first members get one more partition.
 fn assign_ranges(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
     let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
     for (topic, count) in partitions {

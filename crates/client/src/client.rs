@@ -18,19 +18,19 @@ use crate::{BrokerAddress, ClientError, ClientOptions, Connection, Metadata};
 const METADATA_VERSION: i16 = 12;
 /// If a server takes longer to send metadata, another one is asked.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a topic or partition that a broker does not know is asked for again. It may have been created just now.
+/// How long requests for an unknown topic or partition are retried, because it may just have been created.
 pub(crate) const UNKNOWN_PARTITION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Purpose of a connection. Responses come in order, so slow requests have connections of their own.
+/// The purpose of a connection. Responses arrive in order, so slow requests use separate connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Lane {
     /// Short requests.
     Ordinary,
     /// Fetches that wait for data.
     Fetch,
-    /// A group's requests, among them joins that wait for the other members.
+    /// Group requests, including joins that wait for the other members.
     Group,
-    /// A transaction's requests to coordinators, which wait until the last transaction is over.
+    /// Transactional requests to coordinators, which wait until the previous transaction has ended.
     Transaction,
 }
 
@@ -54,10 +54,10 @@ struct Inner {
     /// For each broker that cannot be reached: the reason of the last failure.
     unreachable: std::sync::Mutex<BTreeMap<i32, String>>,
     /// Held during a request for metadata, so that concurrent callers share one request.
-    asking: Mutex<()>,
-    /// When the metadata was last renewed because of its age.
-    renewed_at: std::sync::Mutex<Instant>,
-    /// Which server is asked next. It rotates, so that a broken one does not get every request.
+    refresh_lock: Mutex<()>,
+    /// When the metadata was last refreshed because of its age.
+    refreshed_at: std::sync::Mutex<Instant>,
+    /// A round-robin counter that selects the next server, so that a broken one does not get every request.
     turn: AtomicUsize,
 }
 
@@ -70,13 +70,13 @@ impl Client {
     pub fn connect(bootstrap: &str, options: ClientOptions) -> BoxFuture<'_, Result<Client, ClientError>> {
         Box::pin(async move {
             let client = Client::unconnected(bootstrap, options)?;
-            let mut asked = client.ask_metadata(&[]).await;
-            // A server that is starting may not know the cluster yet. The next request goes to the next one.
+            let mut asked = client.request_metadata(&[]).await;
+            // A starting server may not know the cluster yet, so try the other bootstrap servers.
             for _ in 1..client.inner.bootstrap.len() {
                 match &asked {
                     Ok(metadata) if !metadata.brokers.is_empty() => break,
                     Err(ClientError::Unreachable { .. }) => break,
-                    _ => asked = client.ask_metadata(&[]).await,
+                    _ => asked = client.request_metadata(&[]).await,
                 }
             }
             match asked {
@@ -88,7 +88,7 @@ impl Client {
         })
     }
 
-    /// Like [`connect`](Client::connect), but does not check that a server is there.
+    /// Like [`connect`](Client::connect), but does not contact a server.
     ///
     /// # Errors
     /// An address is malformed.
@@ -101,8 +101,8 @@ impl Client {
             slots: Mutex::default(),
             metadata,
             unreachable: std::sync::Mutex::default(),
-            asking: Mutex::default(),
-            renewed_at: std::sync::Mutex::new(Instant::now()),
+            refresh_lock: Mutex::default(),
+            refreshed_at: std::sync::Mutex::new(Instant::now()),
             turn: AtomicUsize::new(0),
         };
         Ok(Client { inner: Arc::new(inner), preferred: None })
@@ -118,7 +118,6 @@ impl Client {
         &self.inner.options
     }
 
-    /// The current metadata.
     pub fn metadata(&self) -> Arc<Metadata> {
         self.inner.metadata.borrow().clone()
     }
@@ -128,7 +127,7 @@ impl Client {
     /// # Errors
     /// The broker is unknown or cannot be reached.
     pub async fn connection(&self, node_id: i32, lane: Lane) -> Result<Arc<Connection>, ClientError> {
-        // Metadata that is held while dialling would have to be copied for each new leader.
+        // Do not hold the metadata while connecting, or each leader change would have to copy it.
         let Some(broker) = self.metadata().brokers.get(&node_id).cloned() else {
             return Err(ClientError::Connection {
                 address: format!("broker {node_id}"),
@@ -176,8 +175,8 @@ impl Client {
         Ok(connection)
     }
 
-    /// Brokers that could not be reached at the last attempt, and the reasons. Calls continue to
-    /// try; this is for messages to users.
+    /// The brokers whose last connection attempt failed, with the reasons. Used only for messages: calls still try
+    /// these brokers.
     pub fn unreachable_brokers(&self) -> BTreeMap<i32, String> {
         let unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect_map()
@@ -226,24 +225,24 @@ impl Client {
     /// No server responded.
     pub fn refresh<'a>(&'a self, seen: u64, topics: &'a [&str]) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
         Box::pin(async move {
-            let _turn = self.inner.asking.lock().await;
+            let _turn = self.inner.refresh_lock.lock().await;
             let metadata = self.metadata();
             let is_known = topics.iter().all(|topic| metadata.topics.contains_key(*topic));
             if metadata.version > seen && is_known {
                 return Ok(metadata);
             }
-            self.ask_metadata(topics).await
+            self.request_metadata(topics).await
         })
     }
 
-    /// The metadata, requested again once in each `metadata_max_age`. The old one stays in use if no
+    /// Returns the metadata, refreshing it once per `metadata_max_age`. The cached metadata stays in use if no
     /// server responds.
     pub(crate) async fn recent_metadata(&self) -> Arc<Metadata> {
         let is_old = {
-            let mut renewed_at = self.inner.renewed_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-            let is_old = renewed_at.elapsed() >= self.inner.options.metadata_max_age;
+            let mut refreshed_at = self.inner.refreshed_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+            let is_old = refreshed_at.elapsed() >= self.inner.options.metadata_max_age;
             if is_old {
-                *renewed_at = Instant::now();
+                *refreshed_at = Instant::now();
             }
             is_old
         };
@@ -253,16 +252,16 @@ impl Client {
         self.metadata()
     }
 
-    async fn ask_metadata(&self, topics: &[&str]) -> Result<Arc<Metadata>, ClientError> {
+    async fn request_metadata(&self, topics: &[&str]) -> Result<Arc<Metadata>, ClientError> {
         let known = self.metadata();
         let mut names: Vec<&str> = known.topics.keys().map(|name| &**name).chain(topics.iter().copied()).collect();
         names.sort_unstable();
         names.dedup();
         let response = self.metadata_of(Some(&names)).await?;
-        Ok(self.take_in(&response))
+        Ok(self.merge_metadata(&response))
     }
 
-    fn take_in(&self, response: &MetadataResponse) -> Arc<Metadata> {
+    fn merge_metadata(&self, response: &MetadataResponse) -> Arc<Metadata> {
         self.inner.metadata.send_modify(|metadata| *metadata = Arc::new(metadata.merge(response)));
         self.metadata()
     }
@@ -301,13 +300,14 @@ impl Client {
     /// Waits until a topic exists and each partition has a leader. Returns the metadata.
     ///
     /// # Errors
-    /// The topic's error if repeating the request does not help, or no server responded within the API timeout.
-    /// `UNKNOWN_TOPIC_OR_PARTITION` comes after some seconds, or after the API timeout where asking creates the topic.
+    /// The topic has a non-retriable error, or no server responded within the API timeout.
+    /// `UNKNOWN_TOPIC_OR_PARTITION` is returned after a few seconds, or after the API timeout if automatic topic
+    /// creation is allowed.
     pub fn topic<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
         Box::pin(async move {
             let mut retry = Retry::new(&self.inner.options, self.inner.options.api_timeout);
             let known = self.metadata().version;
-            let known_by = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
+            let unknown_deadline = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
             loop {
                 let metadata = self.metadata();
                 let why = match metadata.topics.get(topic) {
@@ -319,10 +319,10 @@ impl Client {
                         let error = ClientError::server(t.error.code(), None, what);
                         let waits = self.inner.options.allow_auto_topic_creation
                             || t.error != ErrorCode::UnknownTopicOrPartition
-                            || Instant::now() < known_by;
+                            || Instant::now() < unknown_deadline;
                         // An earlier response may be outdated: the topic may have been created since.
-                        let is_news = metadata.version > known;
-                        if retry.is_over() || is_news && !(error.is_retriable() && waits) {
+                        let is_fresh = metadata.version > known;
+                        if retry.is_over() || is_fresh && !(error.is_retriable() && waits) {
                             return Err(error);
                         }
                         t.error.to_string()

@@ -13,7 +13,7 @@ use crate::retry::LONG_WAIT;
 use crate::throttle::Throttle;
 use crate::{ClientError, ClientOptions};
 
-/// Limit for a response. Kafka's default limit for requests is 100 MiB.
+/// Kafka's default limit for requests, by comparison, is 100 MiB.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// A connection to a server. Requests are sent in the order of the calls, and responses arrive in that
@@ -61,11 +61,11 @@ impl Connection {
             throttle: Throttle::new(options.api_timeout),
             on_long_wait: options.on_long_wait,
         };
-        connection.versions = connection.ask_versions(options.connect_timeout).await?;
+        connection.versions = connection.request_versions(options.connect_timeout).await?;
         Ok(connection)
     }
 
-    async fn ask_versions(&self, timeout: Duration) -> Result<ServedVersions, ClientError> {
+    async fn request_versions(&self, timeout: Duration) -> Result<ServedVersions, ClientError> {
         let response =
             self.exchange.ask(&ApiVersionsRequest::default(), ServedVersions::REQUEST_VERSION, timeout).await;
         let response = response.map_err(|error| self.error(error))?;
@@ -96,7 +96,7 @@ impl Connection {
         &self.address
     }
 
-    /// Whether the connection is broken. Then all calls on it fail.
+    /// Whether the connection is broken, in which case all calls on it fail.
     pub fn is_closed(&self) -> bool {
         self.exchange.is_broken()
     }
@@ -104,7 +104,7 @@ impl Connection {
     /// The highest version of a request that both sides support, at most `highest`.
     ///
     /// # Errors
-    /// There is none.
+    /// The client and the server have no version in common.
     pub fn version_of<R: Request>(&self, highest: i16) -> Result<i16, ClientError> {
         self.common_version(R::KEY, &R::VERSIONS, highest)
     }
@@ -153,8 +153,8 @@ impl Connection {
         Ok(response)
     }
 
-    /// Reports a long wait, unless the result is dropped first. Leaves out the data path, where
-    /// requests are frequent or wait on purpose.
+    /// Reports a long wait, unless the returned sender is dropped first. Skips produce and fetch requests, which
+    /// are frequent or wait on purpose.
     fn report_if_slow(&self, key: ApiKey) -> Option<oneshot::Sender<()>> {
         let report =
             self.on_long_wait.filter(|_| !matches!(key, ApiKey::Produce | ApiKey::Fetch | ApiKey::ShareFetch))?;

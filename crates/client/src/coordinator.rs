@@ -8,13 +8,12 @@ use crate::{Client, ClientError, Connection, Lane};
 /// What a coordinator is responsible for.
 #[derive(Debug, Clone)]
 pub(crate) enum Coordinated {
-    /// A consumer group.
     Group(String),
     /// The transactions of a transactional id.
     Transactions(String),
 }
 
-/// Finds the coordinator, and finds it again when it has moved.
+/// Looks up and caches a coordinator, and looks it up again after it has moved.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
     client: Client,
@@ -28,7 +27,6 @@ impl Coordinator {
         Coordinator { client, of, lane, node_id: None }
     }
 
-    /// The connection to the coordinator.
     pub async fn connection(&mut self) -> Result<Arc<Connection>, ClientError> {
         let node_id = match self.node_id {
             Some(node_id) => node_id,

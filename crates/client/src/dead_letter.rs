@@ -1,4 +1,4 @@
-//! Where a dead letter comes from, according to the headers of the common frameworks.
+//! Determines a dead letter's origin from the headers that common frameworks add.
 
 use raftsman_types::validate_topic_name;
 
@@ -35,8 +35,8 @@ pub struct Origin {
     pub partition: i32,
     pub offset: Option<i64>,
     pub share_group: Option<String>,
-    /// Whether the dead letter only refers to the failed record, which is the default for share groups.
-    /// Kafka Streams does the same if it no longer has the bytes.
+    /// Whether the dead letter only refers to the failed record, which is the default for share groups. Kafka
+    /// Streams does the same if it no longer has the record's bytes.
     pub is_reference: bool,
     convention: &'static Convention,
 }
@@ -71,8 +71,8 @@ impl Origin {
         })
     }
 
-    /// Whether the record at the offset in a dead letter can be the failed one. A newer record may belong to a
-    /// recreated topic.
+    /// Whether the record at a dead letter's original offset can be the one that failed. A record newer than the
+    /// failure may belong to a recreated topic.
     pub fn may_have_failed(record: &ConsumerRecord, status: Status, failed_ms: i64) -> bool {
         status == Status::Committed && record.timestamp_ms <= failed_ms.saturating_add(MAX_CLOCK_SKEW_MS)
     }

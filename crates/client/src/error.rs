@@ -15,42 +15,35 @@ pub enum ClientError {
     Unreachable {
         /// The addresses tried.
         servers: String,
-        /// The error of the last of them.
+        /// The error from the last address.
         cause: String,
     },
     /// A connection could not be made or broke.
     #[error("connection to {address}: {cause}")]
     Connection {
-        /// The other end.
+        /// The server's address.
         address: String,
-        /// What happened.
         cause: String,
     },
     /// A broker's advertised address leads to another node.
     #[error("connection to {address}: {cause} (metadata.cluster.check.enable=false turns this check off)")]
     WrongNode { address: String, cause: String },
-    /// A call gave up after all its tries.
+    /// A call exhausted its retries.
     #[error("timed out after {ms} ms: {what}")]
     TimedOut {
-        /// How long it was tried, in milliseconds.
+        /// The elapsed time.
         ms: u128,
-        /// What was tried, and why the last try failed.
+        /// The operation, and why its last attempt failed.
         what: String,
     },
-    /// The server does not serve a version this client speaks.
+    /// The server supports no version that this client supports.
     #[error("{address} does not serve {api} in a version this client speaks")]
-    Unsupported {
-        /// The server.
-        address: String,
-        /// The request's name.
-        api: &'static str,
-    },
+    Unsupported { address: String, api: &'static str },
     /// The server responded with an error.
     #[error("{message}")]
     Server {
-        /// Kafka's code.
         code: ErrorCode,
-        /// The server's message. If it sent none, what was requested and the code.
+        /// The server's message, or else the operation and the error code.
         message: String,
     },
     /// A response that does not follow the protocol.
@@ -66,28 +59,24 @@ pub enum ClientError {
         partition: String,
         /// The offset at which reading failed.
         offset: i64,
-        /// What is wrong with it.
         error: BatchError,
     },
-    /// A producer's epoch is over. Start a new producer, if this one is still meant to write.
+    /// The producer's epoch is no longer valid. To continue writing, start a new producer.
     #[error(
         "the producer {transactional_id} was fenced: another one with this transactional id has taken over, or its \
          transaction was open for too long"
     )]
     Fenced { transactional_id: String },
-    /// A transaction was aborted instead of committed: none of its records count.
+    /// A transaction was aborted instead of committed, so none of its records are committed.
     #[error("the transaction was aborted: {cause}")]
-    Aborted {
-        /// What went wrong in it.
-        cause: Box<ClientError>,
-    },
+    Aborted { cause: Box<ClientError> },
     /// The producer or consumer was closed.
     #[error("the client was closed")]
     Closed,
 }
 
 impl ClientError {
-    /// The error of a response. Its text is the server's message, or else `what` and the code.
+    /// Builds the error for a response. Its text is the server's message, or else `what` and the code.
     pub(crate) fn server(code: i16, message: Option<&str>, what: impl FnOnce() -> String) -> ClientError {
         let code = ErrorCode::from_code(code);
         let message = message.filter(|text| !text.is_empty());
@@ -102,7 +91,7 @@ impl ClientError {
         }
     }
 
-    /// Whether a producer's epoch is over, also where that was the reason to abort a transaction.
+    /// Whether the producer was fenced, including when that caused a transaction to abort.
     pub fn is_fenced(&self) -> bool {
         match self {
             ClientError::Fenced { .. } => true,
@@ -111,7 +100,7 @@ impl ClientError {
         }
     }
 
-    /// Returns `Fenced` if the error's code means that the producer's epoch is over.
+    /// Converts the error to `Fenced` if its code means that the producer was fenced.
     pub(crate) fn or_fenced(self, transactional_id: &str) -> ClientError {
         match self.code() {
             Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
@@ -121,7 +110,7 @@ impl ClientError {
         }
     }
 
-    /// Whether another try may succeed.
+    /// Whether a retry may succeed.
     pub fn is_retriable(&self) -> bool {
         match self {
             ClientError::Unreachable { .. } | ClientError::Connection { .. } | ClientError::WrongNode { .. } => true,
@@ -131,7 +120,7 @@ impl ClientError {
     }
 }
 
-/// The first ten partitions, and the error of the first. `None` if there are none.
+/// Lists the first ten partitions and the first one's error. Returns `None` if `unserved` is empty.
 pub fn describe_unserved(unserved: &BTreeMap<TopicPartition, ClientError>) -> Option<String> {
     let error = unserved.values().next()?;
     Some(format!("{} ({error})", listed(unserved.keys(), 10)))

@@ -28,7 +28,7 @@ impl LagBounds {
     }
 }
 
-/// What the partitions of some groups report. Whatever is missing is unknown.
+/// Lag data for the partitions of some groups. A missing entry means that the value is unknown.
 #[derive(Debug, Default)]
 pub struct GroupLags {
     /// By partition and committed offset.
@@ -50,7 +50,8 @@ impl GroupLags {
     pub fn lag(&self, group: &Group, at: &TopicPartition) -> LagBounds {
         let unread = self.unread(group, at).and_then(|unread| unread.records);
         let exact = match group.kind {
-            // The coordinator counts markers, and the log counts finished records.
+            // Both are upper bounds: the coordinator's count includes markers, and the log's includes finished
+            // records.
             Kind::Share => group.unfinished.get(at).map(|records| unread.map_or(*records, |it| it.min(*records))),
             Kind::Consumer | Kind::Streams => unread,
         };
@@ -65,7 +66,7 @@ impl GroupLags {
         }
     }
 
-    /// Without any partition the lag is unknown, because the group may be about to get some.
+    /// The group's total lag. It is unknown for a group without partitions, which may be about to get some.
     pub fn total(&self, group: &Group) -> LagBounds {
         let add = |sum: LagBounds, lag: LagBounds| LagBounds {
             min: sum.min.saturating_add(lag.min),
@@ -129,8 +130,8 @@ impl GroupLags {
     }
 }
 
-/// Finds the partitions in which a group makes no progress, by comparing observations. Progress in other partitions
-/// does not count.
+/// Detects the partitions in which a group makes no progress, by comparing observations. Progress in other
+/// partitions is ignored.
 #[derive(Debug, Default)]
 pub struct Stalls {
     observed_ms: i64,
@@ -179,7 +180,7 @@ pub enum StallCause {
 }
 
 impl Stalls {
-    /// Forgets the groups and partitions that this observation lacks.
+    /// Records an observation, and drops the groups and partitions that it lacks.
     pub fn observe(&mut self, now_ms: i64, groups: &[Group], lags: &GroupLags) {
         let mut before = std::mem::take(&mut self.groups);
         self.observed_ms = now_ms;

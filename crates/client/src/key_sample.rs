@@ -1,4 +1,4 @@
-//! Finds out how a topic's producers hash keys, so that a record or tombstone joins the others of its key.
+//! Detects how a topic's producers hash keys, so that a new record or tombstone goes to its key's partition.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use crate::{Client, ClientError, ConsumerRecord, KeyHash, OffsetAt, ReadRequest}
 const MAX_PARTITIONS: usize = 6;
 const MAX_RECORDS_PER_PARTITION: i64 = 50;
 
-/// A hash is evident only if so many keys fit it by chance less than once in this many samples.
+/// A hash is evident only if the odds against a chance match are at least this high.
 const MIN_ODDS: u64 = 1_000;
-/// One in this many keys may miss an evident hash, for example because it was placed by hand.
+/// One in this many keys may contradict an evident hash, for example because its partition was chosen manually.
 const KEYS_PER_MISS: usize = 10;
 
 /// Keys and the partitions that have them.
@@ -55,7 +55,7 @@ impl KeySample {
         self.keys.iter().filter(|(index, key)| hash.partition(key, self.partition_count) != *index).count()
     }
 
-    /// The hash that fits nearly all keys, and too many for chance. Java's in a tie.
+    /// The hash that matches nearly all keys, and too many for chance. Java's hash wins a tie.
     pub fn evident_hash(&self) -> Option<KeyHash> {
         self.evident_hash
     }
@@ -66,7 +66,7 @@ impl KeySample {
         self.may_have_grown
     }
 
-    /// The evident hash, or else one that fits all keys of a sample that has this key.
+    /// The evident hash, or else a hash that matches all sampled keys, provided that the sample contains `key`.
     pub fn hash_for(&self, key: &Bytes) -> Option<KeyHash> {
         let has_key = |hash: &KeyHash| self.keys.contains(&(hash.partition(key, self.partition_count), key.clone()));
         self.evident_hash.or_else(|| KeyHash::ALL.into_iter().filter(has_key).find(|hash| self.misses(*hash) == 0))

@@ -8,8 +8,8 @@ pub use raftsman_protocol::messages::describe_links::{
 };
 use raftsman_types::{listed, span};
 
-/// A source that has been silent for this long is unavailable, even if no request has failed yet.
-const SILENCE_MS: i64 = 30_000;
+/// A source that has not responded for this long is unavailable, even if no request has failed yet.
+const SOURCE_TIMEOUT_MS: i64 = 30_000;
 
 /// Notes with the same message share a line, which names this many of their subjects.
 const SUBJECTS_SHOWN: usize = 20;
@@ -105,12 +105,13 @@ pub fn is_writable(state: &str) -> bool {
 
 fn is_unavailable(partition: &DescribedMirrorPartition) -> bool {
     match &*partition.state {
-        "following" | "checking" | "promoting" => partition.last_response_age_ms >= SILENCE_MS,
+        "following" | "checking" | "promoting" => partition.last_response_age_ms >= SOURCE_TIMEOUT_MS,
         state => state == "unavailable",
     }
 }
 
-/// Whether the link coordinator has compared the link with its source since it started. Until then, the account is unknown.
+/// Whether the link coordinator has compared the link with its source since it started. Until then, it is unknown
+/// which topics and groups are missing.
 pub fn is_checked(link: &DescribedLink) -> bool {
     link.check_age_ms >= 0
 }
@@ -120,8 +121,8 @@ pub fn is_checked_within(link: &DescribedLink, time: Duration) -> bool {
     u64::try_from(link.check_age_ms).is_ok_and(|ms| Duration::from_millis(ms) <= time)
 }
 
-/// Everything in the link's account that is missing or unknown, with the remedies. Empty if the link is
-/// healthy or only paused.
+/// Everything that the link fails to copy or cannot verify, with the remedies. Empty if the link is healthy or only
+/// paused.
 pub fn problems(link: &DescribedLink) -> Vec<String> {
     let mut problems = messages(link, |partition| partition.is_failed || is_unavailable(partition));
     problems.extend(problem_notes(link));
@@ -241,7 +242,7 @@ mod tests {
             (("promoted", -1, -1), ("following", Some(5), Some(10), 0)),
             (("checking", -1, -1), ("following", None, None, 0)),
             (("paused", -1, 90_000), ("following", None, Some(90_000), 0)),
-            (("following", -1, SILENCE_MS), ("unavailable", None, Some(SILENCE_MS), 1)),
+            (("following", -1, SOURCE_TIMEOUT_MS), ("unavailable", None, Some(SOURCE_TIMEOUT_MS), 1)),
             (("unavailable", -1, -1), ("unavailable", None, None, 1)),
         ] {
             let partition = |state: &'static str, lag, last_response_age_ms| DescribedMirrorPartition {

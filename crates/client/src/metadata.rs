@@ -4,14 +4,12 @@ use std::sync::Arc;
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
 use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicId};
 
-/// Where a broker is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerAddress {
-    /// Its `node.id`.
     pub node_id: i32,
-    /// Its advertised host.
+    /// The advertised host.
     pub host: String,
-    /// Its advertised port.
+    /// The advertised port.
     pub port: u16,
     pub rack: Option<String>,
 }
@@ -19,32 +17,29 @@ pub struct BrokerAddress {
 /// One partition as a broker described it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionMetadata {
-    /// Its number, from 0.
     pub index: i32,
-    /// `None`, or `LEADER_NOT_AVAILABLE` and the like.
+    /// `ErrorCode::None`, or an error such as `LEADER_NOT_AVAILABLE`.
     pub error: ErrorCode,
-    /// Its leader, if it has one.
     pub leader: Option<i32>,
-    /// The leader's epoch; -1 if the server does not report it.
+    /// -1 if the server does not report it.
     pub leader_epoch: i32,
-    /// All its replicas, the preferred leader first.
+    /// All replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// The replicas in sync.
     pub isr: Vec<i32>,
-    /// The replicas that are offline.
+    /// The offline replicas.
     pub offline: Vec<i32>,
 }
 
 /// One topic as a broker described it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicMetadata {
-    /// `None`, or why the topic is not described.
+    /// `ErrorCode::None`, or why the topic is not described.
     pub error: ErrorCode,
-    /// Its id; zero if the server does not report it.
+    /// Zero if the server does not report it.
     pub id: TopicId,
-    /// Whether the brokers keep their own state in it.
+    /// Whether this is an internal topic, in which brokers store their own state.
     pub is_internal: bool,
-    /// Its partitions, by number.
+    /// Sorted by partition index.
     pub partitions: Vec<PartitionMetadata>,
 }
 
@@ -54,17 +49,17 @@ impl TopicMetadata {
     }
 }
 
-/// What is known of a cluster.
+/// The client's cached view of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Metadata {
     /// Increases with each merged response.
     pub version: u64,
     pub cluster_id: Option<String>,
-    /// The node to which clients send changes of the metadata.
+    /// The node to which clients send metadata changes.
     pub controller_id: Option<i32>,
     /// The live brokers.
     pub brokers: BTreeMap<i32, BrokerAddress>,
-    /// The topics asked for so far.
+    /// The topics requested so far.
     pub topics: BTreeMap<Arc<str>, TopicMetadata>,
 }
 
@@ -84,8 +79,7 @@ impl Metadata {
         self.partition(topic, partition)?.leader
     }
 
-    /// Merges a response. A broker that lags may name an older leader than the known one, so the
-    /// higher epoch wins.
+    /// Merges a response. A lagging broker may name an outdated leader, so the higher leader epoch takes precedence.
     pub(crate) fn merge(&self, response: &MetadataResponse) -> Metadata {
         let brokers: BTreeMap<i32, BrokerAddress> = response
             .brokers

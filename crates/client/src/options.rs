@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use raftsman_net::Security;
 
-/// How a client connects. The names in brackets are those of Kafka's own clients.
+/// Connection settings. The names in parentheses are those of Kafka's clients.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
-    /// How the client calls itself (`client.id`).
+    /// The name that the client reports to servers (`client.id`).
     pub client_id: String,
     /// Whether the bootstrap addresses are those of controllers (`bootstrap.controllers`, KIP-919).
     /// Controllers handle requests about the cluster, and none about records and groups.
@@ -14,13 +14,13 @@ pub struct ClientOptions {
     pub security: Security,
     /// How long it may take to establish a connection (`socket.connection.setup.timeout.ms`).
     pub connect_timeout: Duration,
-    /// How long one request may take before its connection is given up (`request.timeout.ms`).
+    /// How long a request may take before its connection is closed (`request.timeout.ms`).
     pub request_timeout: Duration,
     /// How long a call is retried (`default.api.timeout.ms`).
     pub api_timeout: Duration,
-    /// The first pause between two tries (`retry.backoff.ms`).
+    /// The initial backoff between attempts (`retry.backoff.ms`).
     pub retry_backoff: Duration,
-    /// The longest pause between two tries (`retry.backoff.max.ms`).
+    /// The maximum backoff between attempts (`retry.backoff.max.ms`).
     pub max_retry_backoff: Duration,
     /// How often producers and groups look for added partitions (`metadata.max.age.ms`).
     pub metadata_max_age: Duration,

@@ -13,7 +13,7 @@ pub enum Partitioner {
     RoundRobin,
 }
 
-/// The partition of a key among `partitions`: murmur2 of the key, its sign bit cut off.
+/// The partition of a key among `partitions`, from the key's murmur2 hash with the sign bit cleared.
 pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     ((murmur2(key) & 0x7fff_ffff) % partitions.max(1) as u32) as i32
 }

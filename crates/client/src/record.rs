@@ -3,13 +3,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raftsman_types::WallTime;
 
-/// A record on its way to a topic.
 #[derive(Debug, Clone, Default)]
 pub struct ProducerRecord {
     pub topic: Arc<str>,
-    /// The partition; `None` lets the key decide, or spreads records without one.
+    /// `None` lets the partitioner choose.
     pub partition: Option<i32>,
-    /// Milliseconds since 1970; `None` takes the time of sending.
+    /// Milliseconds since the Unix epoch. `None` uses the time of sending.
     pub timestamp_ms: Option<i64>,
     pub key: Option<Bytes>,
     /// The value; `None` is a tombstone.
@@ -31,16 +30,14 @@ pub(crate) fn size_in_batch(key: &Option<Bytes>, value: &Option<Bytes>, headers:
     16 + length(key) + length(value) + headers
 }
 
-/// A record as it was read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerRecord {
     pub topic: Arc<str>,
     pub partition: i32,
-    /// Its position in the partition.
     pub offset: i64,
-    /// The epoch of the leader that took it.
+    /// The epoch of the leader that appended the record.
     pub leader_epoch: i32,
-    /// Milliseconds since 1970.
+    /// Milliseconds since the Unix epoch.
     pub timestamp_ms: i64,
     /// Whether the timestamp is the broker's (`LogAppendTime`) and not the producer's (`CreateTime`).
     pub is_log_append_time: bool,

@@ -8,7 +8,7 @@ use crate::{ClientError, ClientOptions};
 /// How long a call waits before [`ClientOptions::on_long_wait`] is called.
 pub(crate) const LONG_WAIT: Duration = Duration::from_secs(5);
 
-/// The pauses between the tries of one call, and when it gives up.
+/// The exponential backoff and the deadline of one call.
 #[derive(Debug)]
 pub(crate) struct Retry {
     started: Instant,
@@ -19,7 +19,7 @@ pub(crate) struct Retry {
 }
 
 impl Retry {
-    /// Tries for as long as `timeout`.
+    /// Starts a call that is retried for up to `timeout`.
     pub fn new(options: &ClientOptions, timeout: Duration) -> Retry {
         let started = Instant::now();
         let backoff = Backoff { initial: options.retry_backoff, max: options.max_retry_backoff };
@@ -32,20 +32,19 @@ impl Retry {
         }
     }
 
-    /// When the call gives up.
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Whether the time is up.
+    /// Whether the deadline has passed.
     pub fn is_over(&self) -> bool {
         Instant::now() >= self.deadline
     }
 
-    /// Waits before the next try, twice as long each time.
+    /// Waits before the next attempt, twice as long each time.
     ///
     /// # Errors
-    /// [`ClientError::TimedOut`] with `why` once the time is up.
+    /// [`ClientError::TimedOut`] with `why` once the deadline has passed.
     pub async fn pause(&mut self, why: impl FnOnce() -> String) -> Result<(), ClientError> {
         if self.is_over() {
             let ms = self.started.elapsed().as_millis();

@@ -1,4 +1,4 @@
-//! ACLs. Types, operations and permissions have Kafka's numbers.
+//! ACL administration. Resource types, operations and permissions use Kafka's numeric codes.
 
 use raftsman_protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use raftsman_protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
@@ -11,7 +11,7 @@ use crate::{Client, ClientError};
 const ACLS_VERSION: i16 = 3;
 
 impl Client {
-    /// Creates ACLs, all at the same moment. Those that exist are no error.
+    /// Creates ACLs in one change. An ACL that already exists is not an error.
     ///
     /// # Errors
     /// The first rejection, or no server responded. The ACLs that were not rejected exist.
@@ -28,7 +28,7 @@ impl Client {
         creations: Vec<AclCreation>,
     ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let what = "creating ACLs";
-        let response = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
+        let response = self.send_to_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
         let results = response.results.iter();
         Ok(results.map(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned())).collect())
     }
@@ -39,7 +39,7 @@ impl Client {
     /// The first rejection, or no server responded. The filters that were not rejected took effect.
     pub async fn delete_acls(&self, filters: Vec<DeleteAclsFilter>) -> Result<usize, ClientError> {
         let what = "deleting ACLs";
-        let response = self.ask_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
+        let response = self.send_to_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
         let results = response.filter_results.iter();
         results
             .map(|it| {
@@ -63,7 +63,7 @@ impl Client {
             permission_type: filter.permission_type,
         };
         let what = "describing ACLs";
-        let response = self.ask_any(&request, ACLS_VERSION, what).await?;
+        let response = self.send_to_any(&request, ACLS_VERSION, what).await?;
         check(response.error_code, response.error_message.as_deref(), || what.to_owned())?;
         let acls = response.resources.iter().flat_map(|resource| {
             resource.acls.iter().map(|acl| AclCreation {

@@ -15,28 +15,26 @@ use crate::{Client, ClientError, Connection};
 const DESCRIBE_CLUSTER_VERSION: i16 = 2;
 const UNREGISTER_BROKER_VERSION: i16 = 0;
 const UNREGISTER_CONTROLLER_VERSION: i16 = 0;
-/// The types of endpoints (KIP-919).
+/// Endpoint types (KIP-919).
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 /// The first version in which a feature may start at level 0.
 const API_VERSIONS_VERSION: i16 = 4;
 
-/// One broker of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeDescription {
-    /// Its `node.id`.
     pub node_id: i32,
-    /// Its advertised host.
+    /// The advertised host.
     pub host: String,
-    /// Its advertised port.
+    /// The advertised port.
     pub port: i32,
-    /// Whether the controller has fenced it, so that it does not serve.
+    /// Whether the controller has fenced the broker.
     pub is_fenced: bool,
-    /// Why the controller has demoted it, if it has.
+    /// Why the controller has demoted the broker, if it has.
     pub demotion_reason: Option<String>,
     /// The name of that reason, such as `disk` or `unreachable`, if the server reports it.
     pub demotion_cause: Option<String>,
-    /// The brokers that cannot connect to it.
+    /// The brokers that cannot connect to this broker.
     pub unreachable_from: Vec<i32>,
 }
 
@@ -44,31 +42,28 @@ pub struct NodeDescription {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterDescription {
     pub cluster_id: String,
-    /// The node to which clients send changes of the metadata.
+    /// The node to which clients send metadata changes.
     pub controller_id: Option<i32>,
-    /// Its brokers, including fenced ones if the server reports them.
+    /// Includes fenced brokers if the server reports them.
     pub brokers: Vec<NodeDescription>,
     /// Whether the server has no contact with an active controller, so that this description may be outdated.
     pub is_stale: bool,
-    /// Brokers or controllers.
+    /// The IDs of the brokers and controllers in maintenance.
     pub nodes_in_maintenance: Vec<i32>,
 }
 
 /// The versions of one API that a broker serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ApiVersionRange {
-    /// The API's number.
     pub key: i16,
-    /// The lowest version.
     pub min: i16,
-    /// The highest version.
     pub max: i16,
 }
 
 /// The APIs and versions that a broker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeVersions {
-    /// Its APIs, by number.
+    /// Sorted by API key.
     pub apis: Vec<ApiVersionRange>,
 }
 
@@ -78,7 +73,7 @@ impl Client {
     /// # Errors
     /// No server responded within the API timeout.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
-        let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
+        let response = self.retried("describing the cluster", async || self.request_cluster().await).await?;
         check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
         let brokers = response.brokers.iter().map(|b| NodeDescription {
             node_id: b.broker_id,
@@ -98,12 +93,12 @@ impl Client {
         })
     }
 
-    pub(super) async fn ask_for_cluster(&self) -> Result<DescribeClusterResponse, ClientError> {
+    pub(super) async fn request_cluster(&self) -> Result<DescribeClusterResponse, ClientError> {
         let connection = self.any_connection().await?;
         let version = connection.version_of::<DescribeClusterRequest>(DESCRIBE_CLUSTER_VERSION)?;
         let request = DescribeClusterRequest {
             endpoint_type: if self.options().at_controllers { CONTROLLERS } else { BROKERS },
-            // Fenced brokers can be asked for from version 2 on.
+            // Only version 2 and later can include fenced brokers.
             include_fenced_brokers: version >= 2 && !self.options().at_controllers,
             ..Default::default()
         };
@@ -111,7 +106,7 @@ impl Client {
         connection.request_slow(&request, version, timeout).await
     }
 
-    /// The controllers in the place of brokers. They know no topics that could be asked for.
+    /// Builds a metadata response that lists the controllers as brokers. Controllers cannot describe topics.
     pub(crate) async fn metadata_of_controllers(
         &self,
         topics: Option<&[&str]>,
@@ -122,7 +117,7 @@ impl Client {
             let code = ErrorCode::UnsupportedEndpointType.code();
             return Err(ClientError::server(code, Some(message), || "topics".to_owned()));
         }
-        let response = self.ask_for_cluster().await?;
+        let response = self.request_cluster().await?;
         check(response.error_code, response.error_message.as_deref(), || "describing the controllers".to_owned())?;
         let controllers = response.brokers.into_iter().map(|controller| MetadataResponseBroker {
             node_id: controller.broker_id,
@@ -138,7 +133,7 @@ impl Client {
         })
     }
 
-    /// Forgets a broker that is stopped for good.
+    /// Removes the registration of a permanently stopped broker.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -165,7 +160,7 @@ impl Client {
     /// # Errors
     /// The broker does not respond.
     pub async fn node_versions(&self, node_id: i32) -> Result<NodeVersions, ClientError> {
-        let response = ask_versions(&*self.broker(node_id).await?).await?;
+        let response = request_versions(&*self.broker(node_id).await?).await?;
         let mut apis: Vec<ApiVersionRange> = response
             .api_keys
             .iter()
@@ -176,8 +171,8 @@ impl Client {
     }
 }
 
-/// Asks for APIs and features.
-pub(super) async fn ask_versions(connection: &Connection) -> Result<ApiVersionsResponse, ClientError> {
+/// Requests the server's API versions and features.
+pub(super) async fn request_versions(connection: &Connection) -> Result<ApiVersionsResponse, ClientError> {
     let request = raftsman_net::versions_request();
     let response = connection.request(&request, API_VERSIONS_VERSION).await?;
     check(response.error_code, None, || format!("versions of {}", connection.address()))?;

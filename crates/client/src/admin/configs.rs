@@ -1,4 +1,4 @@
-//! Settings of topics, brokers, loggers and groups: described and changed.
+//! Describes and alters the settings of topics, brokers, loggers and groups.
 
 use std::collections::BTreeMap;
 
@@ -19,25 +19,25 @@ const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 const INCREMENTAL_ALTER_CONFIGS_VERSION: i16 = 1;
 const LIST_CONFIG_RESOURCES_VERSION: i16 = 1;
 
-/// What can have settings, with Kafka's numbers.
+/// The type of a configuration resource, with Kafka's numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub enum ResourceKind {
     Topic = 2,
-    /// A broker, or all of them if it has no name.
+    /// A broker, or the cluster-wide default if the name is empty.
     Broker = 4,
     /// The loggers of a broker.
     BrokerLogger = 8,
-    /// A subscription to clients' metrics (KIP-714).
+    /// A client metrics subscription (KIP-714).
     ClientMetrics = 16,
     Group = 32,
 }
 
-/// One thing that has settings.
+/// A topic, broker or other resource that has settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigResource {
     pub kind: ResourceKind,
-    /// Its name; empty for the default of all brokers.
+    /// Empty for the cluster-wide broker default.
     pub name: String,
 }
 
@@ -51,20 +51,20 @@ impl ConfigResource {
     }
 }
 
-/// Where a value comes from, with Kafka's numbers and names.
+/// The source of a value, with Kafka's numeric codes and names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfigSource(pub i8);
 
 impl ConfigSource {
     /// Set for the topic.
     pub const TOPIC: ConfigSource = ConfigSource(1);
-    /// Set for the broker while it ran.
+    /// Set dynamically for one broker.
     pub const BROKER: ConfigSource = ConfigSource(2);
-    /// Set for all brokers while they ran.
+    /// Set dynamically for all brokers.
     pub const ALL_BROKERS: ConfigSource = ConfigSource(3);
     /// The default value.
     pub const DEFAULT: ConfigSource = ConfigSource(5);
-    /// Set for a subscription to clients' metrics.
+    /// Set for a client metrics subscription.
     pub const CLIENT_METRICS: ConfigSource = ConfigSource(7);
     /// Set for the group.
     pub const GROUP: ConfigSource = ConfigSource(8);
@@ -89,11 +89,9 @@ impl ConfigSource {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigEntry {
     pub name: String,
-    /// The value; `None` if it is unset or secret.
+    /// `None` if the value is unset or sensitive.
     pub value: Option<String>,
-    /// Where the value comes from.
     pub source: ConfigSource,
-    /// Whether the value is secret.
     pub is_sensitive: bool,
     /// All sources of a value, in order of precedence. Empty unless it was requested.
     pub synonyms: Vec<ConfigSynonym>,
@@ -104,7 +102,7 @@ pub struct ConfigEntry {
 pub struct ConfigSynonym {
     /// The key in that source.
     pub name: String,
-    /// The value in that source; `None` if it is unset or secret.
+    /// The value in that source, or `None` if it is unset or sensitive.
     pub value: Option<String>,
     pub source: ConfigSource,
 }
@@ -112,7 +110,7 @@ pub struct ConfigSynonym {
 /// A change of one setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfigChange {
-    /// A new value.
+    /// Sets a key to a value.
     Set(String, String),
     /// Removes the value, so that the default applies.
     Delete(String),
@@ -131,22 +129,22 @@ impl Client {
         };
         let response = match resource.node_id() {
             Some(node_id) => self.broker(node_id).await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?,
-            None => self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?,
+            None => self.send_to_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?,
         };
-        let result = response.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
+        let result = response.results.first().ok_or_else(|| self.empty_response("DescribeConfigs"))?;
         entries(result)
     }
 
-    /// The settings of topics, in the order asked for.
+    /// The settings of topics, in the order of `topics`.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
     pub async fn describe_topic_configs(&self, topics: &[&str]) -> Result<Vec<Vec<ConfigEntry>>, ClientError> {
         let resources = topics.iter().map(|name| described(ResourceKind::Topic, name)).collect();
         let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
-        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
+        let response = self.send_to_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
         let found = |name: &&str| response.results.iter().find(|result| result.resource_name.as_str() == *name);
-        topics.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect()
+        topics.iter().map(|name| entries(found(name).ok_or_else(|| self.empty_response("DescribeConfigs"))?)).collect()
     }
 
     /// The settings of several topics or groups, with the synonyms of each. Returns a result for each name.
@@ -160,9 +158,12 @@ impl Client {
     ) -> Result<Vec<Result<Vec<ConfigEntry>, ClientError>>, ClientError> {
         let resources = names.iter().map(|name| described(kind, name)).collect();
         let request = DescribeConfigsRequest { resources, include_synonyms: true, ..DescribeConfigsRequest::default() };
-        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?;
+        let response = self.send_to_any(&request, DESCRIBE_CONFIGS_VERSION, "describing settings").await?;
         let found = |name: &&str| response.results.iter().find(|result| result.resource_name.as_str() == *name);
-        Ok(names.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect())
+        Ok(names
+            .iter()
+            .map(|name| entries(found(name).ok_or_else(|| self.empty_response("DescribeConfigs"))?))
+            .collect())
     }
 
     /// One setting of topics, by topic. Topics that are rejected or have no value are left out.
@@ -175,7 +176,7 @@ impl Client {
             ..described(ResourceKind::Topic, name)
         };
         let request = DescribeConfigsRequest { resources: topics.iter().map(resource).collect(), ..Default::default() };
-        let response = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
+        let response = self.send_to_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
         let value = |result: &DescribeConfigsResult| {
             let entry = result.configs.iter().find(|entry| entry.name.as_str() == key)?;
             Some((result.resource_name.to_string(), entry.value.as_ref()?.to_string()))
@@ -192,11 +193,11 @@ impl Client {
         resource.configuration_keys = Some(vec![Str::copy_from(key)]);
         let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
         let response = self.broker(node_id).await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
-        let result = response.results.first().ok_or_else(|| self.silent("DescribeConfigs"))?;
+        let result = response.results.first().ok_or_else(|| self.empty_response("DescribeConfigs"))?;
         Ok(entries(result)?.into_iter().find(|entry| entry.name == key).and_then(|entry| entry.value))
     }
 
-    /// Changes settings of one resource, all or none.
+    /// Alters the settings of one resource atomically.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -204,8 +205,8 @@ impl Client {
         self.alter_configs_through(resource.node_id(), resource, changes).await
     }
 
-    /// Like [`alter_configs`](Self::alter_configs), through this broker or else any. Unlike Kafka, Raftsman lets any
-    /// broker change the settings of another, which may be down.
+    /// Like [`alter_configs`](Self::alter_configs), but sends the request to `broker`, or to any broker if that is
+    /// `None`. Unlike Kafka, Raftsman lets any broker alter the settings of another, which may be down.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -222,7 +223,7 @@ impl Client {
             None => self.any_connection().await?,
         };
         let response = connection.request(&request, INCREMENTAL_ALTER_CONFIGS_VERSION).await?;
-        let result = response.responses.first().ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
+        let result = response.responses.first().ok_or_else(|| self.empty_response("IncrementalAlterConfigs"))?;
         let what = || format!("changing settings of {:?} {}", resource.kind, resource.name);
         check(result.error_code, result.error_message.as_deref(), what)
     }
@@ -239,11 +240,11 @@ impl Client {
     ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let resources = changes.iter().map(|(resource, changes)| altered(resource, changes)).collect();
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
-        let response = self.ask_any(&request, INCREMENTAL_ALTER_CONFIGS_VERSION, "changing settings").await?;
+        let response = self.send_to_any(&request, INCREMENTAL_ALTER_CONFIGS_VERSION, "changing settings").await?;
         let results = changes.iter().map(|(ConfigResource { kind, name }, _)| {
             let mut results = response.responses.iter();
             let result = results.find(|it| it.resource_type == *kind as i8 && it.resource_name.as_str() == name);
-            let result = result.ok_or_else(|| self.silent("IncrementalAlterConfigs"))?;
+            let result = result.ok_or_else(|| self.empty_response("IncrementalAlterConfigs"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("changing settings of {name}"))
         });
         Ok(results.collect())
@@ -255,7 +256,7 @@ impl Client {
     /// The broker rejected the request, or no server responded.
     pub async fn list_config_resources(&self, kind: ResourceKind) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8] };
-        let response = self.ask_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;
+        let response = self.send_to_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;
         check(response.error_code, None, || "listing settings".to_owned())?;
         Ok(response.config_resources.iter().map(|resource| resource.resource_name.to_string()).collect())
     }
@@ -286,17 +287,17 @@ fn entries(result: &DescribeConfigsResult) -> Result<Vec<ConfigEntry>, ClientErr
     Ok(result.configs.iter().map(entry).collect())
 }
 
-fn entry(told: &DescribeConfigsResourceResult) -> ConfigEntry {
-    let synonyms = told.synonyms.iter().map(|synonym| ConfigSynonym {
+fn entry(described: &DescribeConfigsResourceResult) -> ConfigEntry {
+    let synonyms = described.synonyms.iter().map(|synonym| ConfigSynonym {
         name: synonym.name.to_string(),
         value: synonym.value.as_ref().map(ToString::to_string),
         source: ConfigSource(synonym.source),
     });
     ConfigEntry {
-        name: told.name.to_string(),
-        value: told.value.as_ref().map(ToString::to_string),
-        source: ConfigSource(told.config_source),
-        is_sensitive: told.is_sensitive,
+        name: described.name.to_string(),
+        value: described.value.as_ref().map(ToString::to_string),
+        source: ConfigSource(described.config_source),
+        is_sensitive: described.is_sensitive,
         synonyms: synonyms.collect(),
     }
 }

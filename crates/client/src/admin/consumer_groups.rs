@@ -1,4 +1,4 @@
-//! Groups of the new protocol (KIP-848), described with their epochs.
+//! Describes groups that use the consumer protocol (KIP-848), including their epochs.
 
 use raftsman_protocol::messages::consumer_group_describe::{
     Assignment, ConsumerGroupDescribeRequest, DescribedGroup, Member,
@@ -12,36 +12,36 @@ use crate::connection::check;
 use crate::{Client, ClientError};
 
 const CONSUMER_GROUP_DESCRIBE_VERSION: i16 = 1;
-/// Kafka's number for members that speak the classic protocol (KIP-1099).
+/// The member type code for the classic protocol (KIP-1099).
 const CLASSIC_MEMBER: i8 = 0;
 
-/// A consumer group. Its members follow its target assignment one step at a time.
+/// A consumer group, whose members converge on the target assignment incrementally.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerGroupDescription {
-    /// What it has in common with groups of the classic protocol.
+    /// The fields shared with classic groups.
     pub group: GroupDescription,
-    /// Rises when members, subscriptions or topics change.
+    /// Increases when members, subscriptions or topics change.
     pub epoch: i32,
-    /// The epoch that the target assignment is for.
+    /// The group epoch for which the target assignment was computed.
     pub assignment_epoch: i32,
-    /// The members' targets, in their order in `group`.
+    /// The members' targets, in the order of `group.members`.
     pub targets: Vec<MemberTarget>,
 }
 
-/// How far a member has followed the target assignment.
+/// A member's progress toward the target assignment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberTarget {
-    /// The epoch that it has reached.
+    /// The member epoch.
     pub epoch: i32,
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub assignment: Vec<TopicPartition>,
-    /// Whether it speaks the classic protocol.
+    /// Whether the member uses the classic protocol.
     pub is_classic: bool,
 }
 
 impl Client {
-    /// A group of the new protocol; `None` if there is no such group, or if the server does not
-    /// know the protocol.
+    /// Describes a group that uses the consumer protocol. Returns `None` if there is no such group, or if the
+    /// server does not support the protocol.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -57,7 +57,7 @@ impl Client {
                 return Ok(None);
             }
             let response = connection.request(&request, CONSUMER_GROUP_DESCRIBE_VERSION).await?;
-            let group = response.groups.first().ok_or_else(|| self.silent("ConsumerGroupDescribe"))?;
+            let group = response.groups.first().ok_or_else(|| self.empty_response("ConsumerGroupDescribe"))?;
             if ErrorCode::from_code(group.error_code) == ErrorCode::GroupIdNotFound {
                 return Ok(None);
             }

@@ -1,4 +1,4 @@
-//! Skipping corrupt records, which only Raftsman has.
+//! Skips corrupt records (a Raftsman extension).
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use raftsman_protocol::messages::skip_corrupt_records::{SkipCorruptRecordsReques
 
 use crate::{Client, ClientError, Lane};
 
-/// The broker asks the other replicas once more, and rewrites whole segments.
+/// Long, because the broker queries the other replicas again and rewrites whole segments.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 impl Client {
-    /// Asks one broker to give up the records of its replica that have no intact copy. The response
-    /// may have both skipped offsets and an error.
+    /// Asks a broker to skip those records of its replica that have no intact copy. The response may contain both
+    /// skipped offsets and an error.
     ///
     /// # Errors
     /// The broker did not respond. `UNSUPPORTED_VERSION` if the cluster cannot skip records.

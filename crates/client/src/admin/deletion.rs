@@ -1,4 +1,4 @@
-//! The suspension of deletion, which only Raftsman has.
+//! Lists and confirms suspensions of deletion (a Raftsman extension).
 
 use std::time::Duration;
 

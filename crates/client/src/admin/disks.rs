@@ -9,27 +9,25 @@ use crate::{Client, ClientError, Lane};
 
 const DESCRIBE_LOG_DIRS_VERSION: i16 = 5;
 
-/// A registered broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegisteredBroker {
-    /// Its `node.id`.
     pub node_id: i32,
-    /// Its `broker.rack`.
+    /// From `broker.rack`.
     pub rack: Option<String>,
-    /// Whether the controller has fenced it, so that it does not serve.
+    /// Whether the controller has fenced the broker.
     pub is_fenced: bool,
 }
 
-/// A log directory of a broker that can be used.
+/// An online log directory of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disk {
-    /// The bytes of each replica in it.
+    /// The size of each replica in bytes.
     pub replicas: Vec<(TopicPartition, u64)>,
-    /// The size of its volume in bytes, if the server reports it (KIP-827).
+    /// The size of the volume in bytes, if the server reports it (KIP-827).
     pub total_bytes: Option<u64>,
     /// The free space of the volume in bytes.
     pub usable_bytes: Option<u64>,
-    /// Whether it gets no new replicas (KIP-1066).
+    /// Whether the directory is excluded from new replica placement (KIP-1066).
     pub is_cordoned: bool,
 }
 
@@ -39,7 +37,7 @@ impl Client {
     /// # Errors
     /// The broker rejected the request, or no server responded.
     pub async fn registered_brokers(&self) -> Result<Vec<RegisteredBroker>, ClientError> {
-        let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
+        let response = self.retried("describing the cluster", async || self.request_cluster().await).await?;
         check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
         let broker = response.brokers.iter().map(|b| RegisteredBroker {
             node_id: b.broker_id,
@@ -54,7 +52,7 @@ impl Client {
     /// The log directories of a broker that are not offline.
     ///
     /// # Errors
-    /// The broker is not among the live ones, does not respond, or rejects the request.
+    /// The broker is not live, does not respond, or rejects the request.
     pub async fn disks(&self, node_id: i32) -> Result<Vec<Disk>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
@@ -67,7 +65,7 @@ impl Client {
 
 fn disk(found: &DescribeLogDirsResult) -> Disk {
     let topics = found.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
-    // A future replica is the copy of one that moves between directories, so it does not count.
+    // Skip future replicas, which are copies of replicas that are moving between directories.
     let replicas = topics.filter(|(_, p)| !p.is_future_key);
     Disk {
         replicas: replicas

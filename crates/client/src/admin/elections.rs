@@ -10,20 +10,19 @@ use crate::{Client, ClientError};
 
 const ELECT_LEADERS_VERSION: i16 = 2;
 
-/// Which replica may be elected, with Kafka's numbers.
+/// The election type, with Kafka's numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
 pub enum ElectionType {
-    /// The first replica of each partition.
+    /// Elects the first replica in the partition's assignment.
     Preferred = 0,
-    /// Any replica, even if records are lost, where no other can lead.
+    /// Elects any replica if no eligible one can lead, even if records are lost.
     Unclean = 1,
 }
 
 impl Client {
-    /// Elects leaders of these partitions, or of all with `None`. `ELECTION_NOT_NEEDED` means that
-    /// the right replica leads already. With `None`, only partitions that had an election are
-    /// returned.
+    /// Elects leaders for these partitions, or for all with `None`. `ELECTION_NOT_NEEDED` means that the right
+    /// replica already leads. With `None`, only partitions that had an election are returned.
     ///
     /// # Errors
     /// The broker rejected the whole request, or no server responded. Each partition has its own

@@ -5,41 +5,38 @@ use std::collections::BTreeMap;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
-use super::cluster::ask_versions;
+use super::cluster::request_versions;
 use crate::connection::check;
 use crate::{Client, ClientError};
 
 const UPDATE_FEATURES_VERSION: i16 = 2;
 
-/// One feature.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct FeatureDescription {
     /// The lowest level the brokers support.
     pub supported_min: i16,
     /// The highest level the brokers support.
     pub supported_max: i16,
-    /// The level in force; 0 if the feature is off.
+    /// The finalized level, or 0 if the feature is disabled.
     pub finalized: i16,
 }
 
-/// The features of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FeaturesDescription {
-    /// Rises with each change; `None` if the server does not report it.
+    /// Increases with each change. `None` if the server does not report it.
     pub epoch: Option<i64>,
-    /// The features by name.
     pub features: BTreeMap<String, FeatureDescription>,
 }
 
-/// Which way a level may go, with Kafka's numbers.
+/// The permitted direction of a level change, with Kafka's numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
 pub enum FeatureUpgrade {
-    /// Up only.
+    /// Only raises the level.
     Upgrade = 1,
-    /// Down, if nothing is lost.
+    /// Lowers the level if no metadata is lost.
     SafeDowngrade = 2,
-    /// Down, even if metadata is lost.
+    /// Lowers the level even if metadata is lost.
     UnsafeDowngrade = 3,
 }
 
@@ -47,9 +44,8 @@ pub enum FeatureUpgrade {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeatureUpdate {
     pub name: String,
-    /// The level; 0 switches it off.
+    /// 0 disables the feature.
     pub level: i16,
-    /// Which way it may go.
     pub upgrade: FeatureUpgrade,
 }
 
@@ -59,7 +55,7 @@ impl Client {
     /// # Errors
     /// No server responded.
     pub async fn describe_features(&self) -> Result<FeaturesDescription, ClientError> {
-        let ask = async || ask_versions(&*self.any_connection().await?).await;
+        let ask = async || request_versions(&*self.any_connection().await?).await;
         let response = self.retried("describing features", ask).await?;
         let mut features = BTreeMap::<String, FeatureDescription>::new();
         for supported in &response.supported_features {
@@ -73,7 +69,7 @@ impl Client {
         Ok(FeaturesDescription { epoch: (epoch >= 0).then_some(epoch), features })
     }
 
-    /// Changes levels of features, all or none. With `validate_only` they are only checked.
+    /// Updates feature levels atomically. With `validate_only`, the updates are only validated.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -91,7 +87,7 @@ impl Client {
             feature_updates: feature_updates.collect(),
             validate_only,
         };
-        // Version 0 allows a downgrade with another field than later versions.
+        // Version 0 permits a downgrade with `allow_downgrade`, and later versions with `upgrade_type`.
         for update in &mut request.feature_updates {
             match version {
                 0 => update.upgrade_type = FeatureUpgrade::Upgrade as i8,

@@ -1,4 +1,4 @@
-//! Committed offsets of groups, read and changed from outside.
+//! Reads and alters a group's committed offsets without joining the group.
 
 use std::collections::BTreeMap;
 
@@ -22,17 +22,16 @@ const OFFSET_FETCH_VERSION: i16 = 7;
 const OFFSET_COMMIT_VERSION: i16 = 8;
 const OFFSET_DELETE_VERSION: i16 = 0;
 
-/// What a group has committed for a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommittedOffset {
-    /// The next record to read.
+    /// The offset of the next record to read.
     pub offset: i64,
-    /// The epoch of the leader that the last record came from.
+    /// The leader epoch of the last consumed record.
     pub leader_epoch: Option<i32>,
 }
 
 impl Client {
-    /// All that a group has committed; nothing for a group that does not exist.
+    /// All committed offsets of a group. Empty if the group does not exist.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -111,7 +110,7 @@ impl Client {
         self.retried("committing offsets", ask).await
     }
 
-    /// Deletes what a group has committed for partitions.
+    /// Deletes a group's committed offsets for these partitions.
     ///
     /// # Errors
     /// The broker rejected the whole request, or no server responded. Each partition has its own

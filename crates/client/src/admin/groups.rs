@@ -1,4 +1,4 @@
-//! Groups: listed, described, deleted, and their members removed.
+//! Lists, describes and deletes groups, and removes their members.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::delete_groups::DeleteGroupsRequest;
@@ -17,50 +17,45 @@ const DESCRIBE_GROUPS_VERSION: i16 = 6;
 const DELETE_GROUPS_VERSION: i16 = 3;
 const LEAVE_GROUP_VERSION: i16 = 5;
 
-/// One group in a list.
+/// An entry of a ListGroups response.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupListing {
     pub group_id: String,
-    /// Its protocol: `consumer`, `connect`, or empty if it only has offsets.
+    /// `consumer`, `connect`, or empty if the group only stores offsets.
     pub protocol_type: String,
-    /// Kafka's name for its state; empty if the server does not report it.
+    /// Kafka's name for the group state. Empty if the server does not report it.
     pub state: String,
-    /// Kafka's name for its type; empty if the server does not report it.
+    /// Kafka's name for the group type. Empty if the server does not report it.
     pub group_type: String,
 }
 
-/// A group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupDescription {
     pub group_id: String,
-    /// The broker that coordinates it.
+    /// The coordinator's node ID.
     pub coordinator: i32,
-    /// Kafka's name for its state; `Dead` for a group that does not exist.
+    /// Kafka's name for the group state. `Dead` if the group does not exist.
     pub state: String,
-    /// Its protocol, such as `consumer`.
+    /// For example `consumer`.
     pub protocol_type: String,
-    /// How its partitions are assigned.
+    /// The name of the partition assignor.
     pub assignor: String,
     pub members: Vec<GroupMember>,
 }
 
-/// A member of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMember {
-    /// The id that the coordinator gave it.
     pub member_id: String,
-    /// Its `group.instance.id` (KIP-345).
+    /// From `group.instance.id` (KIP-345).
     pub instance_id: Option<String>,
-    /// The client's name.
     pub client_id: String,
-    /// Where it is connected from.
+    /// The host that the member connects from.
     pub host: String,
-    /// Its assigned partitions.
     pub assignment: Vec<TopicPartition>,
 }
 
 impl Client {
-    /// The groups of all brokers, in these states and of these types; empty lists allow all.
+    /// Lists the groups of all brokers that have one of these states and types. An empty filter matches all.
     ///
     /// # Errors
     /// A broker does not respond, or rejects the request.
@@ -87,17 +82,17 @@ impl Client {
         Ok(groups)
     }
 
-    /// A group of consumers, of either protocol, with its members.
+    /// Describes a consumer group of either protocol, with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND` from servers that say so, another error, or no server responded.
+    /// `GROUP_ID_NOT_FOUND` from servers that report it, another error, or no server responded.
     pub async fn describe_group(&self, group_id: &str) -> Result<GroupDescription, ClientError> {
         let request =
             DescribeGroupsRequest { groups: vec![Str::copy_from(group_id)], include_authorized_operations: false };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_GROUPS_VERSION).await?;
-            let group = response.groups.first().ok_or_else(|| self.silent("DescribeGroups"))?;
+            let group = response.groups.first().ok_or_else(|| self.empty_response("DescribeGroups"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             description(coordinator, group)
         };
@@ -123,7 +118,7 @@ impl Client {
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DELETE_GROUPS_VERSION).await?;
-            let result = response.results.first().ok_or_else(|| self.silent("DeleteGroups"))?;
+            let result = response.results.first().ok_or_else(|| self.empty_response("DeleteGroups"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting group {group_id}"))
         };
         self.retried("deleting a group", ask).await
@@ -132,7 +127,7 @@ impl Client {
     /// Removes members from a group, as if they had left.
     ///
     /// # Errors
-    /// The broker rejected the request, for one member at least, or no server responded.
+    /// The broker rejected the request or at least one member, or no server responded.
     pub async fn remove_members(&self, group_id: &str, members: &[GroupMember]) -> Result<(), ClientError> {
         let identity = |member: &GroupMember| MemberIdentity {
             // A static member is removed by its instance id.

@@ -1,4 +1,4 @@
-//! Corruption, scrubbing and the quarantine, which only Raftsman reports.
+//! Reports on corruption, scrubbing and the quarantine (Raftsman extensions).
 
 use std::sync::Arc;
 use std::time::Duration;

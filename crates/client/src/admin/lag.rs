@@ -9,7 +9,7 @@ use raftsman_types::{ProducerId, TopicPartition};
 use super::ReadRequest;
 use crate::{Client, ClientError};
 
-/// The size of each fetch. Most scans end at the first batch, which a leader sends whatever its size.
+/// The sizes of successive fetches. Most scans end at the first batch, which a leader returns regardless of size.
 const FETCH_BYTES: [i32; 5] = [16 << 10, 1 << 20, 1 << 20, 4 << 20, 8 << 20];
 
 impl Client {

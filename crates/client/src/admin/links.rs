@@ -1,4 +1,4 @@
-//! Cluster links, which only Raftsman has.
+//! Cluster links (a Raftsman extension).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkRespons
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink};
 use raftsman_types::ErrorCode;
 
-use super::cluster::ask_versions;
+use super::cluster::request_versions;
 use crate::connection::check;
 use crate::{Client, ClientError, Connection};
 
-/// The highest level of this feature that a broker supports tells which of Raftsman's own APIs it serves.
+/// A broker's highest supported level of this feature shows which Raftsman extension APIs it serves.
 const FEATURE: &str = "raftsman.metadata.version";
 
 /// Longer than a broker waits for the source cluster and the controller.
@@ -72,7 +72,8 @@ impl Client {
         self.connection_at_level(3, "cluster links").await
     }
 
-    /// A broker closes the connection on an unknown API, so its features are checked first.
+    /// Returns a connection to a broker that supports this feature level. The check must precede the request,
+    /// because a broker closes the connection on an unknown API.
     pub(super) async fn connection_at_level(&self, level: i16, what: &str) -> Result<Arc<Connection>, ClientError> {
         self.require_level(self.any_connection().await?, level, what).await
     }
@@ -83,7 +84,7 @@ impl Client {
         level: i16,
         what: &str,
     ) -> Result<Arc<Connection>, ClientError> {
-        let features = ask_versions(&connection).await?.supported_features;
+        let features = request_versions(&connection).await?.supported_features;
         if !self.options().at_controllers && features.iter().any(|it| it.name == FEATURE && it.max_version >= level) {
             return Ok(connection);
         }

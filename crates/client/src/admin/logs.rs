@@ -1,4 +1,4 @@
-//! Administrative calls about logs: deleting records, and what brokers' log directories hold.
+//! Deletes records, describes log directories, and moves replicas between them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,13 +24,12 @@ const DESCRIBE_LOG_DIRS_VERSION: i16 = 5;
 /// A log directory of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogDirDescription {
-    /// Its path on the broker.
+    /// The path on the broker.
     pub path: String,
-    /// `None`, or why nothing more is known of it: `KAFKA_STORAGE_ERROR` for one that is offline.
+    /// `ErrorCode::None`, or why the directory cannot be described: `KAFKA_STORAGE_ERROR` if it is offline.
     pub error: ErrorCode,
-    /// The replicas in it.
     pub replicas: BTreeMap<TopicPartition, ReplicaSize>,
-    /// The size of its volume in bytes, if the server reports it (KIP-827).
+    /// The size of the volume in bytes, if the server reports it (KIP-827).
     pub total_bytes: Option<i64>,
     /// The free space of the volume in bytes.
     pub usable_bytes: Option<i64>,
@@ -39,11 +38,11 @@ pub struct LogDirDescription {
 /// One replica in a log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReplicaSize {
-    /// Bytes of its segments.
+    /// The total size of the replica's segments.
     pub size_bytes: i64,
-    /// By how many records its end is behind the partition's high watermark.
+    /// How far the replica's log end offset is behind the partition's high watermark.
     pub offset_lag: i64,
-    /// Whether it is to take the place of another one on the same broker.
+    /// Whether this is a future replica, which will replace another one on the same broker.
     pub is_future: bool,
 }
 
@@ -54,7 +53,7 @@ impl Client {
         // The leader waits for its followers, so the response may come a little after the request's
         // timeout.
         let max_wait = self.options().request_timeout + self.options().request_timeout / 2;
-        self.ask_leaders(
+        self.send_to_leaders(
             offsets.keys().cloned(),
             async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
                 let mut topics: Vec<DeleteRecordsTopic> = Vec::new();
@@ -75,11 +74,11 @@ impl Client {
         .await
     }
 
-    /// Moves replicas to other log directories of their broker. Each has its own result; the moves go
-    /// on after that.
+    /// Starts moving replicas to other log directories of their broker. Returns a result for each replica without
+    /// waiting for the moves to finish.
     ///
     /// # Errors
-    /// The broker is not among the live ones, or does not respond.
+    /// The broker is not live, or does not respond.
     pub async fn alter_replica_log_dirs(
         &self,
         node_id: i32,
@@ -110,10 +109,10 @@ impl Client {
         Ok(results.collect_map())
     }
 
-    /// The log directories of a broker with all replicas in them.
+    /// The log directories of a broker, with their replicas.
     ///
     /// # Errors
-    /// The broker is not among the live ones, does not respond, or rejects the request.
+    /// The broker is not live, does not respond, or rejects the request.
     pub async fn describe_log_dirs(&self, node_id: i32) -> Result<Vec<LogDirDescription>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
@@ -135,7 +134,7 @@ fn outcomes(response: &DeleteRecordsResponse) -> ByPartition<i64> {
 }
 
 fn log_dir(result: &DescribeLogDirsResult) -> LogDirDescription {
-    let told = |bytes: i64| (bytes >= 0).then_some(bytes);
+    let known = |bytes: i64| (bytes >= 0).then_some(bytes);
     let mut replicas = BTreeMap::new();
     for topic in &result.topics {
         for partition in &topic.partitions {
@@ -152,7 +151,7 @@ fn log_dir(result: &DescribeLogDirsResult) -> LogDirDescription {
         path: result.log_dir.to_string(),
         error: ErrorCode::from_code(result.error_code),
         replicas,
-        total_bytes: told(result.total_bytes),
-        usable_bytes: told(result.usable_bytes),
+        total_bytes: known(result.total_bytes),
+        usable_bytes: known(result.usable_bytes),
     }
 }

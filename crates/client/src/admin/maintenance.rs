@@ -1,4 +1,4 @@
-//! The maintenance of a node, which only Raftsman has.
+//! Node maintenance (a Raftsman extension).
 
 use std::time::Duration;
 

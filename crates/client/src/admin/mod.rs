@@ -1,5 +1,4 @@
-//! Administrative calls on [`Client`], one file per subject. What they share is here: retries, and
-//! routing to the right broker.
+//! Administrative calls on [`Client`], one file per subject. This file holds the shared retry and routing logic.
 
 mod acls;
 mod cluster;
@@ -77,7 +76,7 @@ pub type ByPartition<T> = BTreeMap<TopicPartition, Result<T, ClientError>>;
 
 type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
 
-/// What a coordinator is responsible for, with the number FindCoordinator has for it.
+/// The group ID or transactional ID whose coordinator FindCoordinator looks up.
 #[derive(Debug, Clone, Copy)]
 enum CoordinatorKey<'a> {
     Group(&'a str),
@@ -85,8 +84,7 @@ enum CoordinatorKey<'a> {
 }
 
 impl Client {
-    /// Repeats a call that may be repeated, until it succeeds, fails for good, or the API timeout
-    /// is over.
+    /// Retries an idempotent call until it succeeds, fails with a non-retriable error, or the API timeout expires.
     async fn retried<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
         what: &str,
@@ -101,15 +99,15 @@ impl Client {
         }
     }
 
-    /// Sends a request that may be repeated to any broker, again and again until one responds.
-    async fn ask_any<R: Request>(&self, request: &R, highest: i16, what: &str) -> Result<R::Response, ClientError> {
+    /// Sends an idempotent request to any broker, and retries until one responds.
+    async fn send_to_any<R: Request>(&self, request: &R, highest: i16, what: &str) -> Result<R::Response, ClientError> {
         self.retried(what, async || self.any_connection().await?.request(request, highest).await).await
     }
 
     /// The broker that coordinates a consumer group.
     ///
     /// # Errors
-    /// No broker does at the moment, or no server responded.
+    /// No coordinator is available, or no server responded.
     pub async fn group_coordinator(&self, group_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Group(group_id)).await
     }
@@ -117,7 +115,7 @@ impl Client {
     /// The broker that coordinates a transactional id.
     ///
     /// # Errors
-    /// No broker does at the moment, or no server responded.
+    /// No coordinator is available, or no server responded.
     pub async fn transaction_coordinator(&self, transactional_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Transaction(transactional_id)).await
     }
@@ -136,7 +134,7 @@ impl Client {
         })
     }
 
-    /// A coordinator and the connection to it.
+    /// Returns the coordinator's node ID and a connection to it.
     async fn coordinator(&self, key: CoordinatorKey<'_>) -> Result<(i32, Arc<Connection>), ClientError> {
         let node_id = self.find_coordinator(key).await?;
         Ok((node_id, self.broker(node_id).await?))
@@ -157,19 +155,19 @@ impl Client {
         })
     }
 
-    /// Asks the leaders of partitions, again where a leader moved or did not respond. `ask` sends
-    /// one leader the request for its partitions.
-    async fn ask_leaders<T, F: Future<Output = Result<ByPartition<T>, ClientError>>>(
+    /// Sends requests to the leaders of partitions, and retries where a leader moved or did not respond. `ask`
+    /// sends one leader the request for its partitions.
+    async fn send_to_leaders<T, F: Future<Output = Result<ByPartition<T>, ClientError>>>(
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
         ask: impl Fn(Arc<Connection>, Vec<TopicPartition>) -> F,
     ) -> ByPartition<T> {
-        let mut left: BTreeSet<TopicPartition> = partitions.into_iter().collect();
+        let mut remaining: BTreeSet<TopicPartition> = partitions.into_iter().collect();
         let mut done = BTreeMap::new();
         let mut retry = Retry::new(self.options(), self.options().api_timeout);
-        let known_by = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
-        while !left.is_empty() {
-            let (by_leader, mut failed) = self.leaders_of(&left).await;
+        let unknown_deadline = Instant::now() + UNKNOWN_PARTITION_TIMEOUT;
+        while !remaining.is_empty() {
+            let (by_leader, mut failed) = self.leaders_of(&remaining).await;
             for (leader, partitions) in by_leader {
                 let mut response = match self.broker(leader).await {
                     Ok(connection) => ask(connection, partitions.clone()).await,
@@ -177,12 +175,14 @@ impl Client {
                 };
                 for at in partitions {
                     let result = match &mut response {
-                        Ok(results) => results.remove(&at).unwrap_or_else(|| Err(self.silent("a leader's request"))),
+                        Ok(results) => {
+                            results.remove(&at).unwrap_or_else(|| Err(self.empty_response("a leader's request")))
+                        }
                         Err(error) => Err(error.clone()),
                     };
                     match result {
                         Ok(value) => {
-                            left.remove(&at);
+                            remaining.remove(&at);
                             done.insert(at, Ok(value));
                         }
                         Err(error) => drop(failed.insert(at, error)),
@@ -193,24 +193,24 @@ impl Client {
             let reason = failed.values().next().map(ToString::to_string).unwrap_or_default();
             for (at, error) in failed {
                 let is_final = match error.code() {
-                    Some(ErrorCode::UnknownTopicOrPartition) => Instant::now() >= known_by,
+                    Some(ErrorCode::UnknownTopicOrPartition) => Instant::now() >= unknown_deadline,
                     Some(ErrorCode::RequestTimedOut) => true,
                     _ => !error.is_retriable(),
                 };
                 if is_final || is_over {
-                    left.remove(&at);
+                    remaining.remove(&at);
                     done.insert(at, Err(error));
                 }
             }
-            if !left.is_empty() {
-                // If the time is up now, one last attempt follows and its failures are final.
+            if !remaining.is_empty() {
+                // If the timeout has just expired, one last attempt follows, and its failures are final.
                 let _ = retry.pause(|| reason).await;
             }
         }
         done
     }
 
-    /// Partitions by their leaders, and why others have none.
+    /// Groups partitions by leader, and returns an error for each partition without one.
     fn leaders_of<'a>(
         &'a self,
         partitions: &'a BTreeSet<TopicPartition>,
@@ -249,7 +249,7 @@ impl Client {
         i32::try_from(self.options().request_timeout.as_millis()).unwrap_or(i32::MAX)
     }
 
-    fn silent(&self, api: &'static str) -> ClientError {
+    fn empty_response(&self, api: &'static str) -> ClientError {
         ClientError::Connection { address: "the broker".to_owned(), cause: format!("its {api} response is empty") }
     }
 }
@@ -268,7 +268,7 @@ fn pause_or_fail<'a>(
     })
 }
 
-/// Partitions grouped by topic, as most requests have them.
+/// Groups partitions by topic, as most requests require.
 fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&Arc<str>, Vec<i32>> {
     let mut topics = BTreeMap::<_, Vec<i32>>::new();
     for at in partitions {

@@ -9,7 +9,7 @@ use crate::{Client, ClientError, OffsetAt};
 /// An offset for each partition.
 pub type Offsets = BTreeMap<TopicPartition, i64>;
 
-/// Where a group's offsets go.
+/// The target of an offset reset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ResetTo {
     /// One offset for all partitions.
@@ -22,10 +22,10 @@ pub enum ResetTo {
     Shift(i64),
 }
 
-/// Why a planned offset is not the wanted one.
+/// Why a planned offset differs from the requested one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Adjustment {
-    /// No record is that recent, so it is the log's end.
+    /// No record is recent enough, so the log end offset is used.
     NoRecord,
     BeforeStart {
         wanted: i64,
@@ -57,7 +57,7 @@ pub enum PlanError {
 }
 
 impl Client {
-    /// The new offsets of a group that now has the offsets `current`. Nothing is committed.
+    /// Plans new offsets for a group whose committed offsets are `current`. Commits nothing.
     ///
     /// # Errors
     /// A partition does not exist, has no offset to shift, or its leader does not respond.
@@ -89,7 +89,7 @@ impl Client {
         })
     }
 
-    /// The offset of each partition at some point; its end if no record is that recent.
+    /// Looks up `wanted` in each partition. Falls back to the log end offset if no record is recent enough.
     ///
     /// # Errors
     /// A partition does not exist, or its leader does not respond.
@@ -108,7 +108,7 @@ impl Client {
         Ok(plan)
     }
 
-    /// Moves offsets that lie outside of their logs to the nearer end.
+    /// Clamps each offset to the range of its log.
     ///
     /// # Errors
     /// A partition does not exist, or its leader does not respond.

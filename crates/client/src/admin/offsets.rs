@@ -1,4 +1,4 @@
-//! Offsets of partitions by time (ListOffsets).
+//! Looks up partition offsets by timestamp (ListOffsets).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::{Client, ClientError, Connection, Offsets};
 
 const LIST_OFFSETS_VERSION: i16 = 11;
 
-/// Which offset of a partition is wanted.
+/// The offset to look up in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetAt {
     /// The offset after the last record.
@@ -30,12 +30,12 @@ pub enum OffsetAt {
     LatestTiered,
     /// The first record that is not in tiered storage yet.
     EarliestPendingUpload,
-    /// The first record from this time on, in milliseconds since 1970.
+    /// The first record at or after this time, in milliseconds since the Unix epoch.
     Time(i64),
 }
 
 impl OffsetAt {
-    /// The number in the request.
+    /// The `timestamp` field of a ListOffsets request.
     pub fn timestamp(self) -> i64 {
         match self {
             OffsetAt::Latest => -1,
@@ -48,7 +48,7 @@ impl OffsetAt {
         }
     }
 
-    /// What a number in a request stands for.
+    /// The inverse of [`OffsetAt::timestamp`].
     pub fn from_timestamp(timestamp: i64) -> OffsetAt {
         match timestamp {
             -1 => OffsetAt::Latest,
@@ -62,23 +62,22 @@ impl OffsetAt {
     }
 }
 
-/// An offset that was found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListedOffset {
     pub offset: i64,
-    /// The timestamp of its record, where one was looked for.
+    /// The record's timestamp, if the lookup was by timestamp.
     pub timestamp_ms: Option<i64>,
 }
 
 impl Client {
-    /// An offset of each partition, `None` where no record fits.
+    /// Looks up an offset in each partition. `None` means that no record matches.
     pub async fn list_offsets(
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
         wanted: OffsetAt,
     ) -> ByPartition<Option<ListedOffset>> {
-        self.ask_leaders(partitions, async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
-            self.ask_offsets(&connection, &partitions, wanted, false).await
+        self.send_to_leaders(partitions, async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
+            self.request_offsets(&connection, &partitions, wanted, false).await
         })
         .await
     }
@@ -87,16 +86,15 @@ impl Client {
     /// Leaves out the partitions whose leaders do not respond.
     pub async fn open_transaction_offsets(&self, partitions: Vec<TopicPartition>, ends: &Offsets) -> Offsets {
         let ask = async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
-            self.ask_offsets(&connection, &partitions, OffsetAt::Latest, true).await
+            self.request_offsets(&connection, &partitions, OffsetAt::Latest, true).await
         };
-        let listed = self.ask_leaders(partitions, ask).await;
+        let listed = self.send_to_leaders(partitions, ask).await;
         let stable = listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset)));
         stable.filter(|(at, offset)| ends.get(at).is_some_and(|end| offset < end)).collect_map()
     }
 
-    /// The partitions that no leader serves within `max_wait`, each with its last error. The metadata
-    /// cannot tell that: it also names leaders that reject every request. Partitions that do not
-    /// exist are left out.
+    /// Returns the partitions that no leader serves within `max_wait`, each with its last error. Metadata cannot
+    /// show this, because it also names leaders that reject every request. Nonexistent partitions are omitted.
     pub async fn unserved_partitions(
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
@@ -113,12 +111,12 @@ impl Client {
                 }
             }
         };
-        // What is left at the timeout is the result.
+        // On timeout, the remaining partitions are the result.
         let _ = tokio::time::timeout(max_wait, asking).await;
         unserved
     }
 
-    /// Asks all leaders at once. Removes the partitions that are served, and notes the others' errors.
+    /// Queries all leaders concurrently. Removes the served partitions, and records the errors of the others.
     async fn probe_leaders(&self, unserved: &mut BTreeMap<TopicPartition, ClientError>) {
         let left: BTreeSet<TopicPartition> = unserved.keys().cloned().collect();
         let (by_leader, without_leader) = self.leaders_of(&left).await;
@@ -133,7 +131,7 @@ impl Client {
             let client = self.clone();
             asking.spawn(async move {
                 let response = match client.broker(leader).await {
-                    Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest, false).await,
+                    Ok(connection) => client.request_offsets(&connection, &partitions, OffsetAt::Earliest, false).await,
                     Err(error) => Err(error),
                 };
                 response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect_map())
@@ -149,7 +147,7 @@ impl Client {
         }
     }
 
-    async fn ask_offsets(
+    async fn request_offsets(
         &self,
         connection: &Connection,
         partitions: &[TopicPartition],

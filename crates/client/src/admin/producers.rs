@@ -15,30 +15,30 @@ use crate::{Client, ClientError, Connection};
 
 const DESCRIBE_PRODUCERS_VERSION: i16 = 0;
 
-/// A producer as a partition's log knows it.
+/// A producer's state in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProducerDescription {
     pub producer_id: i64,
     pub producer_epoch: i32,
-    /// The sequence number of its last record; -1 if it wrote none yet.
+    /// The sequence number of the producer's last record, or -1 if there is none.
     pub last_sequence: i32,
-    /// When it wrote last, in milliseconds since 1970; -1 if it wrote none yet.
+    /// The time of the producer's last write in milliseconds since the Unix epoch, or -1 if there is none.
     pub last_timestamp_ms: i64,
-    /// The epoch of the coordinator that ended its last transaction.
+    /// The epoch of the coordinator that ended the producer's last transaction.
     pub coordinator_epoch: Option<i32>,
-    /// Where its open transaction begins.
+    /// The first offset of the producer's open transaction.
     pub transaction_start: Option<i64>,
 }
 
 impl Client {
-    /// The producers of each partition, as its leader knows them, or the replica on `broker`.
+    /// Describes each partition's producers, according to the replica on `broker`, or else the leader.
     pub async fn describe_producers(
         &self,
         partitions: Vec<TopicPartition>,
         broker: Option<i32>,
     ) -> ByPartition<Vec<ProducerDescription>> {
         let Some(node_id) = broker else {
-            return self.ask_leaders(partitions, ask).await;
+            return self.send_to_leaders(partitions, ask).await;
         };
         let response = match self.broker(node_id).await {
             Ok(connection) => ask(connection, partitions.clone()).await,

@@ -1,4 +1,4 @@
-//! The quorum of controllers (KIP-595).
+//! The controller quorum (KIP-595).
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use crate::connection::check;
 use crate::{Client, ClientError};
 
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
-/// In this version the response comes once the change is committed.
+/// In this version, the response is sent after the change is committed.
 const ADD_RAFT_VOTER_VERSION: i16 = 0;
 const REMOVE_RAFT_VOTER_VERSION: i16 = 0;
-/// The topic that stands for the metadata in the request.
+/// The topic name that identifies the metadata log in requests.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// The quorum as its leader sees it.
@@ -25,29 +25,27 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 pub struct QuorumDescription {
     /// The active controller.
     pub leader_id: i32,
-    /// Rises with each election.
+    /// Increases with each election.
     pub leader_epoch: i32,
-    /// Up to where the metadata is committed.
+    /// The end of the committed metadata.
     pub high_watermark: i64,
-    /// The controllers.
     pub voters: Vec<QuorumReplica>,
-    /// The brokers, and controllers without a vote.
+    /// The brokers and the non-voting controllers.
     pub observers: Vec<QuorumReplica>,
-    /// Where the controllers listen, if the server reports it.
+    /// The controllers' listeners, if the server reports them.
     pub endpoints: BTreeMap<i32, Vec<QuorumEndpoint>>,
 }
 
-/// One node's copy of the metadata.
+/// One node's replica of the metadata log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuorumReplica {
     pub node_id: i32,
-    /// The id of its directory; zero if the server does not report it.
+    /// Zero if the server does not report it.
     pub directory_id: Uuid,
-    /// The end offset of its copy.
     pub log_end_offset: i64,
-    /// When it last fetched, in milliseconds since 1970.
+    /// The time of the last fetch, in milliseconds since the Unix epoch.
     pub last_fetch_ms: Option<i64>,
-    /// When it was last caught up with the leader, in milliseconds since 1970.
+    /// When the replica was last caught up with the leader, in milliseconds since the Unix epoch.
     pub last_caught_up_ms: Option<i64>,
 }
 
@@ -69,11 +67,11 @@ impl Client {
         let partitions = vec![DescribeQuorumPartition { partition_index: 0 }];
         let topic = DescribeQuorumTopic { topic_name: Str::from(METADATA_TOPIC), partitions };
         let request = DescribeQuorumRequest { topics: vec![topic] };
-        let response = self.ask_any(&request, DESCRIBE_QUORUM_VERSION, "describing the quorum").await?;
+        let response = self.send_to_any(&request, DESCRIBE_QUORUM_VERSION, "describing the quorum").await?;
         let what = || "describing the quorum".to_owned();
         check(response.error_code, response.error_message.as_deref(), what)?;
         let found = response.topics.first().and_then(|topic| topic.partitions.first());
-        let quorum = found.ok_or_else(|| self.silent("DescribeQuorum"))?;
+        let quorum = found.ok_or_else(|| self.empty_response("DescribeQuorum"))?;
         check(quorum.error_code, quorum.error_message.as_deref(), what)?;
         let endpoints = response.nodes.iter().map(|node| {
             let listeners = node.listeners.iter().map(|listener| QuorumEndpoint {
@@ -95,10 +93,10 @@ impl Client {
 }
 
 impl Client {
-    /// Makes a controller that follows the metadata a voter (KIP-853).
+    /// Promotes an observer controller to a voter (KIP-853).
     ///
     /// # Errors
-    /// The request was rejected, or no server responded. Then the change may still be made.
+    /// The request was rejected, or no server responded. In the latter case, the change may still be made.
     pub async fn add_voter(
         &self,
         node_id: i32,
@@ -125,7 +123,7 @@ impl Client {
     /// Removes a controller from the voters (KIP-853).
     ///
     /// # Errors
-    /// The request was rejected, or no server responded. Then the change may still be made.
+    /// The request was rejected, or no server responded. In the latter case, the change may still be made.
     pub async fn remove_voter(&self, node_id: i32, directory_id: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: node_id, voter_directory_id: directory_id };
         let response = self.any_connection().await?.request(&request, REMOVE_RAFT_VOTER_VERSION).await?;

@@ -1,4 +1,4 @@
-//! Clients' quotas (KIP-546).
+//! Client quotas (KIP-546).
 
 use std::collections::BTreeMap;
 
@@ -13,14 +13,14 @@ use crate::{Client, ClientError};
 const ALTER_CLIENT_QUOTAS_VERSION: i16 = 1;
 const DESCRIBE_CLIENT_QUOTAS_VERSION: i16 = 1;
 
-/// Whose quotas are asked for.
+/// Selects the entities of one type whose quotas are described.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum QuotaFilter {
-    /// The one with this name.
+    /// The entity with this name.
     Named(String),
-    /// The default.
+    /// The default entity.
     Default,
-    /// All of the type.
+    /// All entities of the type.
     Any,
 }
 
@@ -65,13 +65,13 @@ impl Client {
         });
         let entries = vec![EntryData { entity: entity.collect(), ops: ops.collect() }];
         let request = AlterClientQuotasRequest { entries, validate_only };
-        let response = self.ask_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
-        let result = response.entries.first().ok_or_else(|| self.silent("AlterClientQuotas"))?;
+        let response = self.send_to_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
+        let result = response.entries.first().ok_or_else(|| self.empty_response("AlterClientQuotas"))?;
         check(result.error_code, result.error_message.as_deref(), || "changing quotas".to_owned())
     }
 
-    /// The quotas that were set for exactly these types of entities, in bytes or shares per second
-    /// by key. Without filters, all quotas.
+    /// Describes the quotas set for exactly these entity types, by quota key, in bytes or shares per second.
+    /// Without filters, describes all quotas.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -88,7 +88,7 @@ impl Client {
             ComponentData { entity_type: Str::copy_from(entity_type), match_type, r#match: name }
         });
         let request = DescribeClientQuotasRequest { components: components.collect(), strict: !filters.is_empty() };
-        let response = self.ask_any(&request, DESCRIBE_CLIENT_QUOTAS_VERSION, "describing quotas").await?;
+        let response = self.send_to_any(&request, DESCRIBE_CLIENT_QUOTAS_VERSION, "describing quotas").await?;
         check(response.error_code, response.error_message.as_deref(), || "describing quotas".to_owned())?;
         let entries = response.entries.iter().flatten().map(|entry| {
             let names = entry.entity.iter();

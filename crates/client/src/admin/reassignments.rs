@@ -11,7 +11,7 @@ use super::{ByPartition, at};
 use crate::connection::check;
 use crate::{Client, ClientError};
 
-/// Version 1 can reject a different number of replicas.
+/// Version 1 can reject a change of the replication factor.
 const ALTER_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 const LIST_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 
@@ -19,7 +19,7 @@ const LIST_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reassignment {
     pub at: TopicPartition,
-    /// All its replicas now.
+    /// The current replicas.
     pub replicas: Vec<i32>,
     /// The replicas that are being added.
     pub adding: Vec<i32>,
@@ -34,7 +34,8 @@ impl Client {
     /// The broker rejected the request, or no server responded.
     pub async fn list_reassignments(&self) -> Result<Vec<Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
-        let response = self.ask_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
+        let response =
+            self.send_to_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
         check(response.error_code, response.error_message.as_deref(), || "listing reassignments".to_owned())?;
         let partitions =
             response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
@@ -47,8 +48,8 @@ impl Client {
         Ok(moved.collect())
     }
 
-    /// Moves the replicas of partitions to these brokers, the preferred leader first; `None` stops
-    /// a move and leaves them where they are.
+    /// Reassigns partitions to these brokers, with the preferred leader first. `None` cancels a reassignment
+    /// and keeps the original replicas.
     ///
     /// # Errors
     /// The broker rejected the whole request, or no server responded. Each partition has its own

@@ -14,12 +14,12 @@ use crate::{Client, ClientError, ConsumerRecord, Lane};
 /// The last version with topic names.
 const FETCH_VERSION: i16 = 12;
 
-/// What part of a partition is read.
+/// The range of a partition to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadRequest {
     /// The first offset.
     pub from: i64,
-    /// About how many bytes of batches are read. One batch is always read as a whole.
+    /// A soft limit on the bytes to read. At least one whole batch is always read.
     pub max_bytes: i32,
     /// How long the leader may wait for records if there are none.
     pub max_wait: Duration,
@@ -27,10 +27,10 @@ pub struct ReadRequest {
     pub read_committed: bool,
 }
 
-/// A part of a partition.
+/// The result of a [`ReadRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadRecords {
-    /// The records from the first offset on. Markers of transactions are left out.
+    /// The records from the first offset on, without transaction markers.
     pub records: Vec<ConsumerRecord>,
     /// The offset of the next read.
     pub next: i64,
@@ -85,7 +85,7 @@ impl Client {
         let response = connection.request_slow(&request, FETCH_VERSION, max_wait).await?;
         check(response.error_code, None, || format!("reading {at}"))?;
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        let data = data.ok_or_else(|| self.silent("Fetch"))?;
+        let data = data.ok_or_else(|| self.empty_response("Fetch"))?;
         check(data.error_code, None, || format!("reading {at} from offset {}", read.from))?;
         Ok(data)
     }

@@ -1,4 +1,4 @@
-//! Share groups (KIP-932): their members and offsets.
+//! Describes share groups (KIP-932), and reads and alters their offsets.
 
 use std::collections::BTreeMap;
 
@@ -30,11 +30,11 @@ const DELETE_OFFSETS_VERSION: i16 = 0;
 /// The position of a share group in a partition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ShareOffset {
-    /// The first record that is not finished; `None` before the group has begun to read.
+    /// The offset of the first unfinished record. `None` until the group starts to read.
     pub start: Option<i64>,
-    /// Records that are not finished, if the broker knows.
+    /// The number of unfinished records, if the broker knows it.
     pub lag: Option<i64>,
-    /// The epoch of the leader that has stored it.
+    /// The epoch of the leader that stored the start offset.
     pub leader_epoch: Option<i32>,
     /// Whether the group has a retry backoff or key order, or the topic has a delivery delay.
     pub may_wait: bool,
@@ -42,7 +42,7 @@ pub struct ShareOffset {
     pub waiting: Option<WaitingRecords>,
 }
 
-/// The records of a partition that a share group has passed over.
+/// The records of a partition whose delivery to a share group is deferred.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WaitingRecords {
     /// Records that wait for their next delivery attempt.
@@ -51,9 +51,9 @@ pub struct WaitingRecords {
     pub delayed: i64,
     /// Records that wait for an earlier record of their key.
     pub blocked: i64,
-    /// When the next backoff or delay ends, in milliseconds since 1970.
+    /// When the next backoff or delay ends, in milliseconds since the Unix epoch.
     pub next_due_ms: Option<i64>,
-    /// The unfinished record that holds up the most records.
+    /// The unfinished record that blocks the most records.
     pub blocking_offset: Option<i64>,
     /// Whether so many records wait that the leader reads no further.
     pub is_limit_reached: bool,
@@ -63,9 +63,9 @@ pub struct WaitingRecords {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareGroupDescription {
     pub group: GroupDescription,
-    /// Rises with each change of the group.
+    /// Increases with each change of the group.
     pub epoch: i32,
-    /// The group's epoch for which partitions were assigned.
+    /// The group epoch for which the assignment was computed.
     pub assignment_epoch: i32,
     /// The epoch that each member has reached.
     pub member_epochs: Vec<i32>,
@@ -82,7 +82,7 @@ impl Client {
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_VERSION).await?;
-            let group = response.groups.first().ok_or_else(|| self.silent("ShareGroupDescribe"))?;
+            let group = response.groups.first().ok_or_else(|| self.empty_response("ShareGroupDescribe"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             Ok(description(coordinator, group))
         };
@@ -123,7 +123,7 @@ impl Client {
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
-            let group = response.groups.first().ok_or_else(|| self.silent("DescribeShareGroupOffsets"))?;
+            let group = response.groups.first().ok_or_else(|| self.empty_response("DescribeShareGroupOffsets"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("offsets of group {group_id}"))?;
             let mut offsets = BTreeMap::new();
             for topic in &group.topics {
@@ -142,7 +142,7 @@ impl Client {
     /// Sets the offsets of a share group without members.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP`, another error, for one partition at least, or no server responded.
+    /// `NON_EMPTY_GROUP`, another error for the request or any partition, or no server responded.
     pub async fn alter_share_offsets(
         &self,
         group_id: &str,
@@ -193,7 +193,7 @@ impl Client {
         self.retried("changing offsets", ask).await
     }
 
-    /// Makes a share group without members forget topics.
+    /// Deletes the offsets of these topics from a share group without members.
     ///
     /// # Errors
     /// `NON_EMPTY_GROUP`, another error for the whole request, or no server responded. Each topic

@@ -13,63 +13,59 @@ const DESCRIBE_VERSION: i16 = 1;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsGroupDescription {
-    /// Its name, the application's id.
+    /// Equals the application ID.
     pub group_id: String,
-    /// The broker that coordinates it.
+    /// The coordinator's node ID.
     pub coordinator: i32,
-    /// Kafka's name for its state.
+    /// Kafka's name for the group state.
     pub state: String,
-    /// Rises with each change of the group.
+    /// Increases with each change of the group.
     pub epoch: i32,
-    /// The group's epoch for which tasks were assigned.
+    /// The group epoch for which the assignment was computed.
     pub assignment_epoch: i32,
-    /// How tasks are assigned; `None` if the broker does not report it.
+    /// The name of the task assignor. `None` if the broker does not report it.
     pub assignor: Option<String>,
-    /// The topology's epoch.
     pub topology_epoch: i32,
-    /// The parts of the topology.
     pub subtopologies: Vec<StreamsSubtopology>,
     pub members: Vec<StreamsMember>,
 }
 
-/// A part of a topology that shares no data with others but through topics.
+/// A part of a topology that exchanges data with other parts only through topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsSubtopology {
     pub id: String,
     /// The topics that the application reads.
     pub source_topics: Vec<String>,
-    /// Topics that it writes and reads again.
+    /// Topics that the application writes and then reads again.
     pub repartition_topics: Vec<String>,
-    /// Topics with the changes of its stores.
+    /// Topics that back the state stores.
     pub changelog_topics: Vec<String>,
 }
 
-/// A member of a streams group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsMember {
     pub member_id: String,
-    /// The epoch that it has reached.
+    /// The member epoch.
     pub epoch: i32,
-    /// The client's name.
     pub client_id: String,
-    /// The process in which it runs.
+    /// Identifies the process that the member runs in.
     pub process_id: String,
-    /// Whether it uses the classic protocol.
+    /// Whether the member uses the classic protocol.
     pub is_classic: bool,
-    /// Its current tasks.
+    /// The member's current tasks.
     pub tasks: StreamsTasks,
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub target: StreamsTasks,
 }
 
-/// Tasks: subtopologies and their partitions.
+/// Tasks, as subtopology IDs with their partitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsTasks {
-    /// Tasks that are processed.
+    /// Tasks that process records.
     pub active: Vec<(String, Vec<i32>)>,
-    /// Copies of stores.
+    /// Tasks that keep replicas of state stores.
     pub standby: Vec<(String, Vec<i32>)>,
-    /// Copies that become active tasks.
+    /// Tasks that restore state stores before they become active.
     pub warmup: Vec<(String, Vec<i32>)>,
 }
 
@@ -84,7 +80,7 @@ impl Client {
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_VERSION).await?;
-            let group = response.groups.first().ok_or_else(|| self.silent("StreamsGroupDescribe"))?;
+            let group = response.groups.first().ok_or_else(|| self.empty_response("StreamsGroupDescribe"))?;
             check(group.error_code, group.error_message.as_deref(), || format!("describing group {group_id}"))?;
             Ok(description(coordinator, group))
         };

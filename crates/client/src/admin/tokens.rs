@@ -17,8 +17,8 @@ const RENEW_VERSION: i16 = 2;
 const EXPIRE_VERSION: i16 = 2;
 const DESCRIBE_VERSION: i16 = 3;
 
-/// A token with its secret, so it has no `Debug`. Principals are like `User:ann`, and times are
-/// milliseconds since 1970.
+/// A delegation token. It contains the secret, so it does not implement `Debug`. Principals have the form
+/// `User:ann`, and times are milliseconds since the Unix epoch.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TokenDescription {
     pub id: String,
@@ -32,8 +32,7 @@ pub struct TokenDescription {
 }
 
 impl Client {
-    /// Asks for a token, by default for this client's user. A lifetime of -1 is the cluster's
-    /// longest.
+    /// Creates a token, by default for this client's user. A lifetime of -1 selects the cluster's maximum.
     ///
     /// # Errors
     /// The cluster rejected the request, or no server responded.
@@ -43,7 +42,7 @@ impl Client {
         renewers: &[(String, String)],
         max_lifetime_ms: i64,
     ) -> Result<TokenDescription, ClientError> {
-        // Versions without an owner can only be written with its default, which is empty.
+        // Versions without the owner fields can encode only their default, the empty string.
         let (owner_type, owner_name) = owner.map(parts).unwrap_or_default();
         let renewer = |(principal_type, principal_name)| CreatableRenewers { principal_type, principal_name };
         let request = CreateDelegationTokenRequest {
@@ -66,14 +65,14 @@ impl Client {
         })
     }
 
-    /// Returns the new expiry. A period of -1 is the cluster's longest.
+    /// Returns the new expiry time. A period of -1 selects the cluster's maximum.
     ///
     /// # Errors
     /// The cluster rejected the request, or no server responded.
     pub async fn renew_token(&self, hmac: &[u8], renew_period_ms: i64) -> Result<i64, ClientError> {
         let what = "renewing a delegation token";
         let request = RenewDelegationTokenRequest { hmac: Bytes::copy_from_slice(hmac), renew_period_ms };
-        let response = self.ask_any(&request, RENEW_VERSION, what).await?;
+        let response = self.send_to_any(&request, RENEW_VERSION, what).await?;
         check(response.error_code, None, || what.to_owned()).map(|()| response.expiry_timestamp_ms)
     }
 
@@ -96,7 +95,7 @@ impl Client {
         let what = "describing delegation tokens";
         let owner = |(principal_type, principal_name)| DescribeDelegationTokenOwner { principal_type, principal_name };
         let owners = (!owners.is_empty()).then(|| owners.iter().map(parts).map(owner).collect());
-        let response = self.ask_any(&DescribeDelegationTokenRequest { owners }, DESCRIBE_VERSION, what).await?;
+        let response = self.send_to_any(&DescribeDelegationTokenRequest { owners }, DESCRIBE_VERSION, what).await?;
         check(response.error_code, None, || what.to_owned())?;
         let tokens = response.tokens.iter().map(|token| TokenDescription {
             id: token.token_id.to_string(),

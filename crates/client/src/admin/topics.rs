@@ -1,4 +1,4 @@
-//! Topics: created, deleted, given more partitions, and described.
+//! Creates, deletes and describes topics, and adds partitions.
 
 use std::collections::BTreeMap;
 
@@ -19,46 +19,45 @@ use crate::retry::Retry;
 use crate::{Client, ClientError, Metadata};
 
 const CREATE_TOPICS_VERSION: i16 = 7;
-/// The last version with topics as a plain list of names.
+/// The first version that lists topics as structs. Earlier versions take a plain list of names.
 const DELETE_TOPICS_VERSION: i16 = 6;
 const CREATE_PARTITIONS_VERSION: i16 = 3;
 const DESCRIBE_TOPIC_PARTITIONS_VERSION: i16 = 0;
-/// Partitions in one response, Kafka's own default.
+/// The page size of DescribeTopicPartitions, which is Kafka's default.
 const PARTITIONS_PER_RESPONSE: i32 = 2_000;
 
 /// A topic to create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NewTopic {
     pub name: String,
-    /// How many partitions; `None` takes the cluster's default.
+    /// `None` selects the cluster's default.
     pub partitions: Option<i32>,
-    /// How many replicas of each; `None` takes the cluster's default.
+    /// `None` selects the cluster's default.
     pub replication_factor: Option<i16>,
     /// The brokers of each partition, the preferred leader first. If set, the two fields above must
     /// be `None`.
     pub assignments: Vec<Vec<i32>>,
-    /// Settings of the topic.
     pub configs: BTreeMap<String, String>,
 }
 
-/// Replicas of a partition that may lead it though they are not in sync (KIP-966).
+/// Replicas that may lead a partition although they are not in the ISR (KIP-966).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EligibleLeaders {
-    /// Those that may lead without losing anything.
+    /// Replicas that can lead without data loss.
     pub eligible: Vec<i32>,
-    /// Those that led last.
+    /// The last known eligible leader replicas.
     pub last_known: Vec<i32>,
 }
 
 impl Client {
-    /// Creates a topic. With `validate_only` it is only checked.
+    /// Creates a topic. With `validate_only`, the request is only validated.
     ///
     /// # Errors
     /// The broker returned an error, such as `TOPIC_ALREADY_EXISTS`, or no server responded.
     pub async fn create_topic(&self, topic: &NewTopic, validate_only: bool) -> Result<(), ClientError> {
         self.until_accepted(|| async {
             let mut results = self.request_topics(std::slice::from_ref(topic), validate_only).await?;
-            results.pop().unwrap_or_else(|| Err(self.silent("CreateTopics")))
+            results.pop().unwrap_or_else(|| Err(self.empty_response("CreateTopics")))
         })
         .await
     }
@@ -88,10 +87,10 @@ impl Client {
     ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
         let timeout_ms = self.timeout_ms();
         let request = CreateTopicsRequest { topics: topics.iter().map(creatable).collect(), timeout_ms, validate_only };
-        let response = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
+        let response = self.send_to_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
         let results = topics.iter().map(|topic| {
             let result = response.topics.iter().find(|result| result.name.as_str() == topic.name);
-            let result = result.ok_or_else(|| self.silent("CreateTopics"))?;
+            let result = result.ok_or_else(|| self.empty_response("CreateTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
         });
         Ok(results.collect())
@@ -116,7 +115,7 @@ impl Client {
                 },
             };
             let response = connection.request(&request, version).await?;
-            let result = response.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
+            let result = response.responses.first().ok_or_else(|| self.empty_response("DeleteTopics"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))
         })
         .await
@@ -159,19 +158,19 @@ impl Client {
         assignments: &[Vec<i32>],
         validate_only: bool,
     ) -> Result<(), ClientError> {
-        let by_hand = assignments.iter().map(|brokers| CreatePartitionsAssignment { broker_ids: brokers.clone() });
-        let assignments = (!assignments.is_empty()).then(|| by_hand.collect());
+        let manual = assignments.iter().map(|brokers| CreatePartitionsAssignment { broker_ids: brokers.clone() });
+        let assignments = (!assignments.is_empty()).then(|| manual.collect());
         let topic = CreatePartitionsTopic { name: Str::copy_from(name), count, assignments };
         let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only };
         self.until_accepted(|| async {
             let response = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
-            let result = response.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
+            let result = response.results.first().ok_or_else(|| self.empty_response("CreatePartitions"))?;
             check(result.error_code, result.error_message.as_deref(), || format!("adding partitions to topic {name}"))
         })
         .await
     }
 
-    /// Repeats a call while `controller_mutation_rate` rejects it, until the API timeout is over.
+    /// Retries a call while the `controller_mutation_rate` quota rejects it, until the API timeout expires.
     ///
     /// Also retries on the next broker after `NOT_CONTROLLER`: with ZooKeeper, brokers do not forward requests.
     async fn until_accepted<F: Future<Output = Result<(), ClientError>>>(
@@ -187,7 +186,7 @@ impl Client {
         }
     }
 
-    /// Every topic there is, or the named ones, with their partitions.
+    /// Describes the named topics, or all with `None`, including their partitions.
     ///
     /// # Errors
     /// No server responded.
@@ -240,12 +239,12 @@ fn is_postponed(error: &ClientError) -> bool {
 }
 
 fn creatable(topic: &NewTopic) -> CreatableTopic {
-    let by_hand = !topic.assignments.is_empty();
+    let manual = !topic.assignments.is_empty();
     let assignments = topic.assignments.iter().zip(0..);
     CreatableTopic {
         name: Str::copy_from(&topic.name),
-        num_partitions: if by_hand { -1 } else { topic.partitions.unwrap_or(-1) },
-        replication_factor: if by_hand { -1 } else { topic.replication_factor.unwrap_or(-1) },
+        num_partitions: if manual { -1 } else { topic.partitions.unwrap_or(-1) },
+        replication_factor: if manual { -1 } else { topic.replication_factor.unwrap_or(-1) },
         assignments: assignments
             .map(|(brokers, partition_index)| CreatableReplicaAssignment {
                 partition_index,

@@ -21,42 +21,39 @@ const DESCRIBE_TRANSACTIONS_VERSION: i16 = 0;
 const WRITE_TXN_MARKERS_VERSION: i16 = 1;
 const INIT_PRODUCER_ID_VERSION: i16 = 5;
 
-/// Which transactions are listed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TransactionFilter {
-    /// Only of these producers, unless empty.
+    /// Matches only these producers. Empty matches all.
     pub producer_ids: Vec<i64>,
-    /// Only those that run longer than so many milliseconds.
+    /// Matches only transactions that have been running for longer than this.
     pub longer_than_ms: Option<i64>,
-    /// Only transactional ids that match this regular expression.
+    /// A regular expression that the transactional ID must match.
     pub id_pattern: Option<String>,
 }
 
-/// One transactional id in a list.
+/// An entry of a ListTransactions response.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TransactionListing {
     pub transactional_id: String,
-    /// The broker that coordinates it.
+    /// The coordinator's node ID.
     pub coordinator: i32,
-    /// Its producer.
     pub producer_id: i64,
-    /// Kafka's name for its state.
+    /// Kafka's name for the transaction state.
     pub state: String,
 }
 
 /// A transactional id with its transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TransactionDescription {
-    /// The broker that coordinates it.
+    /// The coordinator's node ID.
     pub coordinator: i32,
-    /// Its producer.
     pub producer_id: i64,
     pub producer_epoch: i16,
-    /// Kafka's name for its state.
+    /// Kafka's name for the transaction state.
     pub state: String,
-    /// How long a transaction may take, in milliseconds.
+    /// The transaction timeout.
     pub timeout_ms: i32,
-    /// When the open transaction began, in milliseconds since 1970.
+    /// When the open transaction began, in milliseconds since the Unix epoch.
     pub started_ms: Option<i64>,
     /// The partitions in the open transaction.
     pub partitions: Vec<TopicPartition>,
@@ -102,7 +99,7 @@ impl Client {
         Ok(all)
     }
 
-    /// What the coordinator of a transactional id knows of it.
+    /// Describes a transactional ID according to its coordinator.
     ///
     /// # Errors
     /// `TRANSACTIONAL_ID_NOT_FOUND`, another error, or no server responded.
@@ -112,20 +109,21 @@ impl Client {
             let key = CoordinatorKey::Transaction(transactional_id);
             let (coordinator, connection) = self.coordinator(key).await?;
             let response = connection.request(&request, DESCRIBE_TRANSACTIONS_VERSION).await?;
-            let state = response.transaction_states.first().ok_or_else(|| self.silent("DescribeTransactions"))?;
+            let state =
+                response.transaction_states.first().ok_or_else(|| self.empty_response("DescribeTransactions"))?;
             check(state.error_code, None, || format!("describing transactional id {transactional_id}"))?;
             Ok(description(coordinator, state))
         };
         self.retried("describing a transaction", ask).await
     }
 
-    /// Aborts a transaction in one partition whose coordinator has forgotten it.
+    /// Aborts a hanging transaction, which its coordinator no longer knows, in one partition.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
     pub async fn abort_transaction(&self, aborted: &AbortedTransaction) -> Result<(), ClientError> {
         let results = self
-            .ask_leaders([aborted.at.clone()], async |connection: Arc<Connection>, _: Vec<TopicPartition>| {
+            .send_to_leaders([aborted.at.clone()], async |connection: Arc<Connection>, _: Vec<TopicPartition>| {
                 let topic = WritableTxnMarkerTopic {
                     name: Str::from(aborted.at.topic.clone()),
                     partition_indexes: vec![aborted.at.partition],
@@ -151,7 +149,7 @@ impl Client {
                 Ok(results.collect_map())
             })
             .await;
-        results.into_values().next().unwrap_or_else(|| Err(self.silent("WriteTxnMarkers")))
+        results.into_values().next().unwrap_or_else(|| Err(self.empty_response("WriteTxnMarkers")))
     }
 
     /// Ends the open transaction of a transactional id and fences its producer, by starting a new

@@ -1,4 +1,4 @@
-//! Users' SCRAM credentials (KIP-554).
+//! SCRAM credentials (KIP-554).
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_user_scram_credentials::{
@@ -19,7 +19,7 @@ const DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION: i16 = 0;
 pub struct ScramDescription {
     /// 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512.
     pub mechanism: i8,
-    /// How often the password is hashed.
+    /// How many times the password is hashed.
     pub iterations: i32,
 }
 
@@ -27,7 +27,7 @@ pub struct ScramDescription {
 pub type UserScram = (String, Result<Vec<ScramDescription>, ClientError>);
 
 impl Client {
-    /// Sets a user's password for one mechanism. It is hashed here, `iterations` times.
+    /// Sets a user's password for one mechanism. The client hashes the password `iterations` times.
     ///
     /// # Errors
     /// The cluster rejected the request, or no server responded.
@@ -47,8 +47,8 @@ impl Client {
         self.alter_scram(user, Vec::new(), &[mechanism]).await
     }
 
-    /// Sets a user's password for these mechanisms and deletes it for the other, in one change. The
-    /// iterations do not go down. Kafka rejects this, because it takes one mechanism at a time.
+    /// Sets a user's password for these mechanisms and deletes the other credential, in one change. The iteration
+    /// count never decreases. Kafka rejects this, because it accepts one mechanism per change.
     ///
     /// # Errors
     /// The cluster rejected the request, or no server responded.
@@ -62,7 +62,7 @@ impl Client {
         let iterations = before.iter().map(|it| it.iterations.unsigned_abs()).fold(*SCRAM_ITERATIONS.start(), u32::max);
         let (set, others): (Vec<_>, Vec<_>) = ScramMechanism::ALL.into_iter().partition(|it| mechanisms.contains(it));
         let upsertions = Vec::from_iter(set.into_iter().map(|it| upsertion(user, it, password, iterations)));
-        // `before` may be outdated, so the controller says whether there is something to delete.
+        // `before` may be outdated, so let the controller decide whether there is a credential to delete.
         match self.alter_scram(user, upsertions.clone(), &others).await {
             Err(error) if is_missing(&error) => self.alter_scram(user, upsertions, &[]).await,
             done => done,
@@ -85,7 +85,7 @@ impl Client {
         Ok(false)
     }
 
-    /// The credentials of one user; none if the user does not exist.
+    /// The credentials of one user. Empty if the user does not exist.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded.
@@ -93,7 +93,7 @@ impl Client {
         match self.describe_scram(&[user.to_owned()]).await?.pop() {
             Some((_, Err(error))) if is_missing(&error) => Ok(Vec::new()),
             Some((_, credentials)) => credentials,
-            None => Err(self.silent("DescribeUserScramCredentials")),
+            None => Err(self.empty_response("DescribeUserScramCredentials")),
         }
     }
 
@@ -108,11 +108,11 @@ impl Client {
         let request =
             AlterUserScramCredentialsRequest { deletions: deleted.iter().map(deletion).collect(), upsertions };
         let response = self.any_connection().await?.request(&request, ALTER_USER_SCRAM_CREDENTIALS_VERSION).await?;
-        let result = response.results.first().ok_or_else(|| self.silent("AlterUserScramCredentials"))?;
+        let result = response.results.first().ok_or_else(|| self.empty_response("AlterUserScramCredentials"))?;
         check(result.error_code, result.error_message.as_deref(), || format!("SCRAM credentials of {}", result.user))
     }
 
-    /// The SCRAM credentials of users, of all if none is named.
+    /// The SCRAM credentials of `users`, or of all users if the list is empty.
     ///
     /// # Errors
     /// The broker rejected the request, or no server responded. Each user has their own result.
@@ -120,7 +120,7 @@ impl Client {
         let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
         let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };
         let version = DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION;
-        let response = self.ask_any(&request, version, "describing SCRAM credentials").await?;
+        let response = self.send_to_any(&request, version, "describing SCRAM credentials").await?;
         check(response.error_code, response.error_message.as_deref(), || "describing SCRAM credentials".to_owned())?;
         let results = response.results.iter().map(|result| {
             let what = || format!("SCRAM credentials of {}", result.user);
@@ -128,8 +128,8 @@ impl Client {
                 .credential_infos
                 .iter()
                 .map(|info| ScramDescription { mechanism: info.mechanism, iterations: info.iterations });
-            let told = check(result.error_code, result.error_message.as_deref(), what);
-            (result.user.to_string(), told.map(|()| credentials.collect()))
+            let checked = check(result.error_code, result.error_message.as_deref(), what);
+            (result.user.to_string(), checked.map(|()| credentials.collect()))
         });
         Ok(results.collect())
     }

@@ -19,7 +19,7 @@ use crate::{BrokerAddress, Client, ClientError, ConsumerRecord, Lane};
 const FETCH_VERSION: i16 = 12;
 const LIST_OFFSETS_VERSION: i16 = 7;
 
-/// A command of the consumer to its task.
+/// A command from the consumer to its fetcher task.
 #[derive(Debug)]
 pub(super) enum Command {
     Assign(Vec<(TopicPartition, StartAt)>),
@@ -42,25 +42,33 @@ enum LeaderResponse {
     Offsets(Vec<(TopicPartition, ErrorCode, i64)>),
 }
 
-/// Fetches assigned partitions from their leaders, with one request at a time to each. A
-/// [`Consumer`](crate::Consumer) runs it in a task, to read ahead. On its own it asks only during
-/// [`poll`](Fetcher::poll).
+/// Fetches assigned partitions, with one request in flight per leader. A [`Consumer`](crate::Consumer) runs the
+/// fetcher in a task to read ahead. A standalone fetcher sends requests only during [`poll`](Fetcher::poll).
 pub struct Fetcher {
     client: Client,
     options: ConsumerOptions,
     pub(super) starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
     assigned: BTreeMap<TopicPartition, AssignedPartition>,
     generation: u64,
-    asking: JoinSet<Fetched>,
+    in_flight: JoinSet<Fetched>,
     busy: HashSet<i32>,
-    /// The bytes of records that may still be unpacked from the current response.
+    /// The remaining budget for decompressed records from the current response, in bytes.
     space: usize,
 }
 
 impl Fetcher {
     pub fn new(client: Client, options: ConsumerOptions) -> Fetcher {
-        let (assigned, asking, busy) = (BTreeMap::new(), JoinSet::new(), HashSet::new());
-        Fetcher { client, options, starts: watch::Sender::default(), assigned, generation: 0, asking, busy, space: 0 }
+        let (assigned, in_flight, busy) = (BTreeMap::new(), JoinSet::new(), HashSet::new());
+        Fetcher {
+            client,
+            options,
+            starts: watch::Sender::default(),
+            assigned,
+            generation: 0,
+            in_flight,
+            busy,
+            space: 0,
+        }
     }
 
     /// Replaces the assignment.
@@ -78,7 +86,7 @@ impl Fetcher {
         self.assigned.keys()
     }
 
-    /// The next offset of each partition, unless its leader still has to be asked for it.
+    /// The next offset of each partition, except those that still need an offset lookup.
     pub fn positions(&self) -> BTreeMap<TopicPartition, i64> {
         let known = |partition: &AssignedPartition| match partition.position {
             Position::Offset(offset) => Some((partition.at.clone(), offset)),
@@ -87,18 +95,20 @@ impl Fetcher {
         self.assigned.values().filter_map(known).collect_map()
     }
 
-    /// Waits for one leader's response, and returns about `max_bytes` of its records, which may be
-    /// none. If the call fails or is cancelled, positions may have moved over records that were not
-    /// returned: [`seek`](Fetcher::seek) back then.
+    /// Waits for one leader's response, and returns up to about `max_bytes` of its records. If the call fails or is
+    /// cancelled, positions may have advanced past records that were not returned, so the caller must
+    /// [`seek`](Fetcher::seek) back.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub async fn poll(&mut self, until: Instant, max_bytes: usize) -> Result<Vec<ConsumerRecord>, ClientError> {
         (self.space, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
-        // Otherwise the backlog of the first partition would fill every response.
-        let wake_at = self.ask_idle_leaders(rand::random::<u32>() as usize).await;
+        // Rotate the partitions, or the first partition's backlog would fill every response.
+        let wake_at = self.send_to_idle_leaders(rand::random::<u32>() as usize).await;
         tokio::select! {
-            Some(done) = self.asking.join_next() => self.take_in(done.map_err(|_| ClientError::Closed)?).await,
+            Some(done) = self.in_flight.join_next() => {
+                self.handle_response(done.map_err(|_| ClientError::Closed)?).await
+            }
             () = tokio::time::sleep_until(wake_at.map_or(until, |due| due.min(until))) => Ok(Vec::new()),
         }
     }
@@ -111,15 +121,15 @@ impl Fetcher {
     ) {
         loop {
             self.space = usize::MAX;
-            let wake_at = self.ask_idle_leaders(0).await;
+            let wake_at = self.send_to_idle_leaders(0).await;
             let wake_at = wake_at.unwrap_or_else(|| Instant::now() + Duration::from_secs(3600));
             let step = tokio::select! {
                 command = commands.recv() => match command {
-                    Some(command) => { self.obey(command); Ok(Vec::new()) }
+                    Some(command) => { self.handle_command(command); Ok(Vec::new()) }
                     None => return,
                 },
-                Some(done) = self.asking.join_next() => match done {
-                    Ok(fetched) => self.take_in(fetched).await,
+                Some(done) = self.in_flight.join_next() => match done {
+                    Ok(fetched) => self.handle_response(fetched).await,
                     Err(_) => return,
                 },
                 () = tokio::time::sleep_until(wake_at) => Ok(Vec::new()),
@@ -134,7 +144,7 @@ impl Fetcher {
         }
     }
 
-    fn obey(&mut self, command: Command) {
+    fn handle_command(&mut self, command: Command) {
         match command {
             Command::Assign(added) => self.assign(added),
             Command::Change { removed, added } => {
@@ -145,7 +155,7 @@ impl Fetcher {
             }
             Command::HighWatermarks(response) => {
                 let known = self.assigned.values().filter(|p| p.high_watermark >= 0);
-                // The caller may have given up.
+                // The caller may have been cancelled.
                 let _ = response.send(known.map(|p| (p.at.clone(), p.high_watermark)).collect());
             }
             Command::IsAtEnd(response) => {
@@ -156,22 +166,21 @@ impl Fetcher {
                     };
                     end >= 0 && matches!(partition.position, Position::Offset(next) if next >= end)
                 };
-                // The caller may have given up.
+                // The caller may have been cancelled.
                 let _ = response.send(self.assigned.values().all(is_read));
             }
         }
     }
 
-    /// Adds partitions, or starts them over. Responses that are under way are dropped, and asked for
-    /// again.
+    /// Adds partitions, or resets their positions. Responses to requests in flight are discarded and requested again.
     pub fn add(&mut self, added: Vec<(TopicPartition, StartAt)>) {
         self.generation += 1;
         self.assigned.extend(added.into_iter().map(|(at, start)| (at.clone(), AssignedPartition::new(at, start))));
     }
 
-    /// Sends a request to every leader that has none under way. Returns when the next paused
-    /// partition is due. `rotation` chooses the partition that comes first in each request.
-    async fn ask_idle_leaders(&mut self, rotation: usize) -> Option<Instant> {
+    /// Sends a request to every leader that has none in flight. Returns the time at which the next paused partition
+    /// is due. `rotation` selects the first partition of each request.
+    async fn send_to_idle_leaders(&mut self, rotation: usize) -> Option<Instant> {
         let now = Instant::now();
         let mut metadata = self.client.metadata();
         let unknown: Vec<&str> = self
@@ -198,22 +207,22 @@ impl Fetcher {
                 let first = rotation % partitions.len();
                 partitions.rotate_left(first);
                 let ask = ask(self.client.clone(), self.options.clone(), leader, self.generation, partitions);
-                self.asking.spawn(ask);
+                self.in_flight.spawn(ask);
             }
         }
         self.assigned.values().filter_map(|p| p.paused_until).filter(|until| *until > now).min()
     }
 
-    async fn take_in(&mut self, fetched: Fetched) -> Result<Vec<ConsumerRecord>, ClientError> {
+    async fn handle_response(&mut self, fetched: Fetched) -> Result<Vec<ConsumerRecord>, ClientError> {
         let Fetched { leader, generation, seen, mut asked, response: reply } = fetched;
         self.busy.remove(&leader);
-        // A response says nothing about a partition whose position has moved since.
+        // Ignore partitions whose position has changed since the request was sent.
         asked.retain(|at, position| self.assigned.get(at).is_some_and(|partition| partition.position == *position));
         if generation != self.generation || asked.is_empty() {
             return Ok(Vec::new());
         }
         match reply {
-            Ok(LeaderResponse::Records(response)) => self.take_records(response, &asked, seen).await,
+            Ok(LeaderResponse::Records(response)) => self.handle_records(response, &asked, seen).await,
             Ok(LeaderResponse::Offsets(offsets)) => {
                 let mut failed = None;
                 for (at, code, offset) in offsets.into_iter().filter(|(at, ..)| asked.contains_key(at)) {
@@ -231,19 +240,19 @@ impl Fetcher {
                     }
                 }
                 match failed {
-                    Some((at, code)) => self.look_again(&[at], code, seen).await.map(|()| Vec::new()),
+                    Some((at, code)) => self.refresh_leaders(&[at], code, seen).await.map(|()| Vec::new()),
                     None => Ok(Vec::new()),
                 }
             }
             Err(error) if error.is_retriable() => {
                 let all: Vec<TopicPartition> = asked.into_keys().collect();
-                self.look_again(&all, ErrorCode::NetworkException, seen).await.map(|()| Vec::new())
+                self.refresh_leaders(&all, ErrorCode::NetworkException, seen).await.map(|()| Vec::new())
             }
             Err(error) => Err(error),
         }
     }
 
-    async fn take_records(
+    async fn handle_records(
         &mut self,
         response: FetchResponse,
         asked: &BTreeMap<TopicPartition, Position>,
@@ -252,7 +261,7 @@ impl Fetcher {
         let mut records = Vec::new();
         if response.error_code != 0 {
             let all: Vec<TopicPartition> = asked.keys().cloned().collect();
-            self.look_again(&all, ErrorCode::from_code(response.error_code), seen).await?;
+            self.refresh_leaders(&all, ErrorCode::from_code(response.error_code), seen).await?;
             return Ok(records);
         }
         let endpoints = response.node_endpoints;
@@ -268,13 +277,13 @@ impl Fetcher {
                     let (host, port) = (node.host.to_string(), u16::try_from(node.port).ok()?);
                     Some(BrokerAddress { node_id: node.node_id, host, port, rack: None })
                 });
-                self.take_partition(at, data, endpoint, seen, &mut records).await?;
+                self.handle_partition(at, data, endpoint, seen, &mut records).await?;
             }
         }
         Ok(records)
     }
 
-    async fn take_partition(
+    async fn handle_partition(
         &mut self,
         at: TopicPartition,
         data: PartitionData,
@@ -308,13 +317,13 @@ impl Fetcher {
                 if self.client.learn_leader(&at.topic, at.partition, leader, endpoint) {
                     return Ok(());
                 }
-                self.look_again(&[at], code, seen).await
+                self.refresh_leaders(&[at], code, seen).await
             }
         }
     }
 
-    /// Requests new metadata, and pauses the partitions for a moment.
-    async fn look_again(&mut self, all: &[TopicPartition], code: ErrorCode, seen: u64) -> Result<(), ClientError> {
+    /// Refreshes the metadata and pauses the partitions for the retry backoff. Fails if `code` is not retriable.
+    async fn refresh_leaders(&mut self, all: &[TopicPartition], code: ErrorCode, seen: u64) -> Result<(), ClientError> {
         if !code.is_retriable() {
             return Err(ClientError::server(code.code(), None, || format!("reading {}", all[0])));
         }
@@ -346,13 +355,13 @@ async fn ask(
     let seen = client.metadata().version;
     let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect_map();
     let response = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
-        true => ask_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
+        true => request_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
         false => fetch(&client, &options, leader, &partitions).await.map(LeaderResponse::Records),
     };
     Fetched { leader, generation, seen, asked, response }
 }
 
-async fn ask_offsets(
+async fn request_offsets(
     client: &Client,
     options: &ConsumerOptions,
     leader: i32,

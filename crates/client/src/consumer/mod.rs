@@ -22,7 +22,7 @@ use fetcher::Command;
 pub use fetcher::Fetcher;
 pub use response::records_of;
 
-/// Batches of records that may wait for [`Consumer::poll`].
+/// The number of record batches that may be buffered for [`Consumer::poll`].
 const BATCHES_AHEAD: usize = 8;
 
 /// Reads records from assigned partitions.
@@ -45,8 +45,7 @@ impl Consumer {
         Consumer { commands, records, starts, task }
     }
 
-    /// Replaces the assignment. [`poll`](Consumer::poll) may still return records of the earlier
-    /// one once.
+    /// Replaces the assignment. [`poll`](Consumer::poll) may still return buffered records of the previous assignment.
     ///
     /// # Errors
     /// The consumer has ended.
@@ -66,7 +65,7 @@ impl Consumer {
         self.commands.send(Command::Change { removed, added }).await.map_err(|_| ClientError::Closed)
     }
 
-    /// The offsets at which reading began, for partitions whose leader was asked for them.
+    /// The offsets at which reading began, for partitions that needed an offset lookup.
     pub(crate) fn starts(&self) -> BTreeMap<TopicPartition, i64> {
         self.starts.borrow().clone()
     }
@@ -75,8 +74,7 @@ impl Consumer {
     /// `timeout`.
     ///
     /// # Errors
-    /// An error that another attempt does not solve, such as an offset out of range with
-    /// [`OffsetReset::Fail`].
+    /// A non-retriable error occurred, such as an offset out of range with [`OffsetReset::Fail`].
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ClientError> {
         match tokio::time::timeout(timeout, self.records.recv()).await {
             Ok(Some(records)) => records,
@@ -114,7 +112,7 @@ impl Drop for Consumer {
     }
 }
 
-/// A topic and partition, shared by all records of it.
+/// Builds a `TopicPartition` that shares the topic name's allocation.
 pub(crate) fn at(topic: &Arc<str>, partition: i32) -> TopicPartition {
     TopicPartition { topic: topic.clone(), partition }
 }

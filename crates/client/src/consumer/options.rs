@@ -9,11 +9,10 @@ pub enum StartAt {
     Latest,
     /// The first record that is at most this old, or the end if there is none.
     Within(Duration),
-    /// This offset.
     Offset(i64),
 }
 
-/// What to do when the wanted offset does not exist any more or not yet (`auto.offset.reset`).
+/// What to do when an offset is out of range (`auto.offset.reset`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum OffsetReset {
     /// Continue at the first record in the log.
@@ -23,7 +22,7 @@ pub enum OffsetReset {
     Latest,
     /// Continue at the first record that is at most this old (KIP-1106).
     Within(Duration),
-    /// End with an error.
+    /// Fail with an error.
     Fail,
 }
 
@@ -39,16 +38,16 @@ impl OffsetReset {
     }
 }
 
-/// How a consumer fetches. The names in brackets are those of Kafka's own consumer.
+/// Fetch settings. The names in parentheses are those of Kafka's consumer.
 #[derive(Debug, Clone)]
 pub struct ConsumerOptions {
     /// How long a leader may wait for data (`fetch.max.wait.ms`).
     pub max_wait: Duration,
     /// How much data a leader waits for, in bytes (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// The most one response holds, in bytes (`fetch.max.bytes`).
+    /// The maximum size of a response (`fetch.max.bytes`).
     pub max_bytes: i32,
-    /// The most one partition adds to a response, in bytes (`max.partition.fetch.bytes`).
+    /// The maximum size of one partition's data in a response (`max.partition.fetch.bytes`).
     pub partition_max_bytes: i32,
     /// What to do with an offset out of range (`auto.offset.reset`).
     pub offset_reset: OffsetReset,

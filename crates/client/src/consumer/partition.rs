@@ -4,7 +4,7 @@ use tokio::time::Instant;
 use super::options::StartAt;
 use crate::record::now_ms;
 
-/// The timestamps of ListOffsets that ask for a log's ends.
+/// The special ListOffsets timestamps for the log start and end offsets.
 const EARLIEST_TIMESTAMP: i64 = -2;
 const LATEST_TIMESTAMP: i64 = -1;
 
@@ -15,15 +15,15 @@ pub(super) struct AssignedPartition {
     pub position: Position,
     pub high_watermark: i64,
     pub last_stable_offset: i64,
-    /// Not asked again before this time, because the last response was an error.
+    /// Set after an error. The partition is not requested again before this time.
     pub paused_until: Option<Instant>,
 }
 
-/// The next offset, or how to find it out.
+/// The next offset, or how to look it up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Position {
     Offset(i64),
-    /// By ListOffsets with this timestamp.
+    /// Look it up with ListOffsets and this timestamp.
     Ask(i64),
 }
 
@@ -40,7 +40,7 @@ impl AssignedPartition {
         AssignedPartition { at, position, high_watermark: -1, last_stable_offset: -1, paused_until: None }
     }
 
-    /// Starts over at one of the ends.
+    /// Moves the position to `start`.
     pub fn reset(&mut self, start: StartAt) {
         self.position = AssignedPartition::new(self.at.clone(), start).position;
     }

@@ -12,9 +12,9 @@ use raftsman_types::TopicPartition;
 use crate::record::size_in_batch;
 use crate::{ClientError, ConsumerRecord};
 
-/// Returns the records from offset `from` on, and the next position. Batches are checked against
-/// their CRC. The position also moves over what is left out: control batches, records before `from`
-/// (the server sends whole batches), and records of `aborted` transactions.
+/// Returns the records from offset `from` on, and the next position. Verifies each batch's CRC. The position also
+/// advances past what is omitted: control batches, records before `from` (the server sends whole batches), and
+/// records of `aborted` transactions.
 ///
 /// # Errors
 /// A batch is corrupt.
@@ -27,7 +27,7 @@ pub fn records_of(
     records_within(at, bytes, from, aborted, &mut { usize::MAX })
 }
 
-/// Like [`records_of`], but stops when the unpacked records have used up `space`, in bytes.
+/// Like [`records_of`], but stops when the decompressed records have used up `space` bytes.
 pub(super) fn records_within(
     at: &TopicPartition,
     bytes: Bytes,
@@ -60,7 +60,7 @@ pub(super) fn records_within(
 /// The producers that have an aborted transaction at the current position in the log. Kafka's
 /// consumer works the same way (KIP-98).
 struct Aborted {
-    /// Aborted transactions that begin later. The next one is last.
+    /// Aborted transactions that begin later, in descending offset order.
     ahead: Vec<AbortedTransaction>,
     producers: HashSet<i64>,
 }
@@ -90,7 +90,7 @@ impl Aborted {
     }
 }
 
-/// Returns the offset of the first record for which there was no space.
+/// Appends the batch's records to `records`. Returns the offset of the first record that did not fit in `space`.
 fn read_batch(
     at: &TopicPartition,
     batch: &RecordBatch,

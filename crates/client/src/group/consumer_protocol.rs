@@ -19,11 +19,11 @@ use crate::consumer::at;
 const VERSION: i16 = 1;
 const JOINING: i32 = 0;
 const LEAVING: i32 = -1;
-/// A static member leaves with this epoch and keeps its partitions until its session ends.
+/// A static member leaves with this epoch and keeps its partitions until its session expires.
 const LEAVING_STATIC: i32 = -2;
 
 impl Membership {
-    /// Joins if necessary, and confirms the coordinator's assignment. The caller has stopped reading.
+    /// Joins if necessary, and acknowledges the coordinator's assignment. The caller must have stopped reading.
     pub(super) async fn take_assignment(&mut self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, ClientError> {
         loop {
             self.server_assignment.owned = self.server_assignment.target.clone();
@@ -44,7 +44,7 @@ impl Membership {
         Ok(assigned)
     }
 
-    /// Returns whether the member reads exactly what it should.
+    /// Sends a heartbeat. Returns whether the owned partitions equal the target assignment.
     pub(super) async fn send_consumer_heartbeat(&mut self, topics: &[Arc<str>]) -> Result<bool, ClientError> {
         if self.member_id.is_empty() {
             self.member_id = Uuid::from_random(rand::random()).to_string();

@@ -33,20 +33,20 @@ pub(super) type Partitions = BTreeMap<Uuid, Vec<i32>>;
 
 #[derive(Debug, Default)]
 pub(super) struct ServerAssignment {
-    /// What the member reads.
+    /// The partitions that the member reads.
     pub owned: Partitions,
-    /// What the coordinator wants it to read.
+    /// The partitions that the coordinator has assigned to the member.
     pub target: Partitions,
 }
 
-/// The membership in a group, without the reading that a [`GroupConsumer`](crate::GroupConsumer)
-/// adds. Until it has joined, it commits as a consumer with a manual assignment does.
+/// Group membership, without the fetching that a [`GroupConsumer`](crate::GroupConsumer) adds. Until the member has
+/// joined, it commits like a consumer with a manual assignment.
 #[derive(Debug)]
 pub struct Membership {
     pub(super) client: Client,
     pub(super) options: GroupOptions,
     pub(super) member_id: String,
-    /// The member's epoch in the consumer protocol.
+    /// The generation ID in the classic protocol, or the member epoch in the consumer protocol.
     pub(super) generation_id: i32,
     pub(super) server_assignment: ServerAssignment,
     /// The partition counts from which this member, as a classic group's leader, made the assignment.
@@ -89,7 +89,7 @@ impl Membership {
                     self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
                     return Ok(partitions);
                 }
-                Err(error) if self.may_try_again(&error) => {
+                Err(error) if self.handle_error(&error) => {
                     let group = self.options.group_id.clone();
                     retry.pause(|| format!("joining group {group}: {error}")).await?;
                 }
@@ -103,8 +103,7 @@ impl Membership {
         let joined = self.send_join(&connection, topics, assignor).await?;
         let code = ErrorCode::from_code(joined.error_code);
         if code == ErrorCode::MemberIdRequired {
-            // KIP-394: the coordinator first gives an id. So a lost response leaves no unknown member
-            // in the group.
+            // The coordinator assigns a member ID first, so that a lost response leaves no orphaned member (KIP-394).
             self.member_id = joined.member_id.to_string();
             return Err(ClientError::server(joined.error_code, None, || "joining".to_owned()));
         }
@@ -158,7 +157,7 @@ impl Membership {
         connection.request_slow(&request, JOIN_GROUP_VERSION, max_wait).await
     }
 
-    /// The leader's task: assigns partitions to all members.
+    /// Assigns partitions to all members. Only the group leader calls this.
     async fn assign(
         &mut self,
         joined: &JoinGroupResponse,
@@ -205,11 +204,11 @@ impl Membership {
                 self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
                 Ok(is_unchanged)
             }
-            Err(error) if is_lost_place(&error) => {
-                self.may_try_again(&error);
+            Err(error) if needs_rejoin(&error) => {
+                self.handle_error(&error);
                 Ok(false)
             }
-            Err(error) if self.may_try_again(&error) => {
+            Err(error) if self.handle_error(&error) => {
                 // The coordinator is moving. The new one knows this member, so nothing is lost.
                 self.heartbeat_at = Instant::now() + self.client.options().max_retry_backoff;
                 Ok(true)
@@ -239,7 +238,7 @@ impl Membership {
         check(response.error_code, None, || format!("group {}", self.options.group_id))
     }
 
-    /// Leaves the group. Otherwise the coordinator notices it only after the session timeout.
+    /// Leaves the group, so that the coordinator need not wait for the session timeout.
     pub async fn leave(&mut self) {
         if let GroupProtocol::Consumer(_) = self.options.protocol {
             return self.leave_consumer_group().await;
@@ -262,13 +261,12 @@ impl Membership {
         }
     }
 
-    /// The connection to the group's coordinator.
     pub(super) async fn coordinator(&mut self) -> Result<Arc<Connection>, ClientError> {
         self.coordinator.connection().await
     }
 
-    /// Applies an error to the membership. Returns whether it helps to join again.
-    pub(super) fn may_try_again(&mut self, error: &ClientError) -> bool {
+    /// Updates the membership after an error. Returns whether a retry may succeed.
+    pub(super) fn handle_error(&mut self, error: &ClientError) -> bool {
         self.coordinator.failed(error);
         match error.code() {
             Some(ErrorCode::UnknownMemberId) => {
@@ -291,7 +289,7 @@ impl Membership {
 }
 
 /// Whether the group has removed this member, or is rebalancing.
-pub(super) fn is_lost_place(error: &ClientError) -> bool {
+pub(super) fn needs_rejoin(error: &ClientError) -> bool {
     matches!(
         error.code(),
         Some(

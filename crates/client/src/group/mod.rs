@@ -21,7 +21,6 @@ use crate::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, Grou
 pub use membership::Membership;
 pub(crate) use membership::decode_assignment;
 
-/// A member of a consumer group.
 #[derive(Debug)]
 pub struct GroupConsumer {
     client: Client,
@@ -67,12 +66,12 @@ impl GroupConsumer {
     /// Call it at least once per session timeout, because it sends the heartbeats.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub fn poll(&mut self, timeout: Duration) -> BoxFuture<'_, Result<Vec<ConsumerRecord>, ClientError>> {
         Box::pin(async move {
             let until = Instant::now() + timeout;
             loop {
-                self.keep_place().await?;
+                self.maintain_membership().await?;
                 let Some(consumer) = self.consumer.as_mut() else { continue };
                 let left = until.saturating_duration_since(Instant::now());
                 let records = consumer.poll(left.min(self.options.heartbeat_interval)).await?;
@@ -83,8 +82,7 @@ impl GroupConsumer {
         })
     }
 
-    /// The member id and generation that the last records belong to. They change with each new
-    /// assignment.
+    /// The member ID and generation that the last records belong to. They change with each new assignment.
     pub fn place(&self) -> (&str, i32) {
         (&self.membership.member_id, self.membership.generation_id)
     }
@@ -115,8 +113,8 @@ impl GroupConsumer {
         self.positions.insert(crate::consumer::at(&record.topic, record.partition), record.offset + 1);
     }
 
-    /// Joins if necessary. Otherwise sends a heartbeat and commits if that is due.
-    async fn keep_place(&mut self) -> Result<(), ClientError> {
+    /// Commits if due, and then joins or sends a heartbeat.
+    async fn maintain_membership(&mut self) -> Result<(), ClientError> {
         if self.consumer.is_some() && Instant::now() >= self.commit_at && self.options.auto_commit {
             self.commit().await?;
         }
@@ -148,7 +146,7 @@ impl GroupConsumer {
     }
 
     async fn join(&mut self) -> Result<(), ClientError> {
-        // Only a new member waits for its topics. Later one of them may have been deleted.
+        // Only a new member waits for its topics, because one of them may be deleted later.
         for topic in &self.topics {
             if self.membership.member_id.is_empty() && self.client.metadata().partition_count(topic) == 0 {
                 self.client.topic(topic).await?;
@@ -163,7 +161,7 @@ impl GroupConsumer {
     /// was aborted.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub async fn rewind(&mut self) -> Result<(), ClientError> {
         match &self.consumer {
             Some(_) => self.read_from_committed(self.partitions.clone()).await,
@@ -198,7 +196,7 @@ impl GroupConsumer {
     /// and the next owner of the partition reads the records again.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub fn commit(&mut self) -> BoxFuture<'_, Result<(), ClientError>> {
         Box::pin(async move {
             self.commit_at = Instant::now() + self.options.auto_commit_interval;
@@ -209,26 +207,26 @@ impl GroupConsumer {
                     self.positions.entry(at).or_insert(start);
                 }
             }
-            let news: BTreeMap<TopicPartition, i64> = self
+            let changed: BTreeMap<TopicPartition, i64> = self
                 .positions
                 .iter()
                 .filter(|(at, offset)| self.committed.get(at) != Some(offset))
                 .map(|(at, offset)| (at.clone(), *offset))
                 .collect_map();
-            if news.is_empty() {
+            if changed.is_empty() {
                 return Ok(());
             }
-            if self.membership.commit_offsets(&news).await? {
-                self.committed.extend(news);
+            if self.membership.commit_offsets(&changed).await? {
+                self.committed.extend(changed);
             }
             Ok(())
         })
     }
 
-    /// Commits and leaves the group, so that the other members get the partitions at once.
+    /// Commits and leaves the group, so that the other members get the partitions immediately.
     ///
     /// # Errors
-    /// The commit failed. The group then notices the absence after the session timeout.
+    /// The commit failed. The group then removes the member after the session timeout.
     pub fn close(mut self) -> BoxFuture<'static, Result<(), ClientError>> {
         Box::pin(async move {
             if self.options.auto_commit {

@@ -10,7 +10,7 @@ use raftsman_protocol::messages::offset_commit::{
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use raftsman_types::{ErrorCode, TopicPartition};
 
-use super::membership::{Membership, is_lost_place};
+use super::membership::{Membership, needs_rejoin};
 use super::options::GroupProtocol;
 use crate::ClientError;
 use crate::connection::check;
@@ -32,7 +32,7 @@ impl Membership {
         let mut retry = Retry::new(self.client.options(), self.client.options().api_timeout);
         loop {
             match self.try_fetch(partitions).await {
-                Err(error) if self.may_try_again(&error) => {
+                Err(error) if self.handle_error(&error) => {
                     retry.pause(|| format!("committed offsets: {error}")).await?
                 }
                 done => return done,
@@ -56,8 +56,7 @@ impl Membership {
                     })
                     .collect(),
             ),
-            // An open transaction may be about to commit offsets. Reading on without them would
-            // repeat records.
+            // An open transaction may be about to commit offsets. Resuming without them would repeat records.
             require_stable: true,
             ..OffsetFetchRequest::default()
         };
@@ -77,8 +76,7 @@ impl Membership {
         Ok(committed)
     }
 
-    /// Commits offsets. Returns false if the group has changed meanwhile, so that the commit has no
-    /// effect.
+    /// Commits offsets. Returns false if a rebalance or the member's removal invalidated the commit.
     pub async fn commit_offsets(&mut self, offsets: &BTreeMap<TopicPartition, i64>) -> Result<bool, ClientError> {
         let mut topics: BTreeMap<&Arc<str>, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for (at, offset) in offsets {
@@ -109,8 +107,8 @@ impl Membership {
         loop {
             match self.try_commit(&request).await {
                 Ok(()) => return Ok(true),
-                Err(error) if is_lost_place(&error) => return Ok(false),
-                Err(error) if self.may_try_again(&error) => {
+                Err(error) if needs_rejoin(&error) => return Ok(false),
+                Err(error) if self.handle_error(&error) => {
                     let group = self.options.group_id.clone();
                     retry.pause(|| format!("committing offsets of group {group}: {error}")).await?;
                 }

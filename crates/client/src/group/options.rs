@@ -5,27 +5,27 @@ use crate::Assignor;
 /// How partitions are assigned (`group.protocol`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GroupProtocol {
-    /// By the group's leader.
+    /// The group leader assigns them.
     Classic(Assignor),
-    /// By the coordinator (KIP-848), with this assignor or its default (`group.remote.assignor`).
+    /// The coordinator assigns them (KIP-848), with this assignor or its default (`group.remote.assignor`).
     Consumer(Option<String>),
 }
 
-/// How a member takes part. The names in brackets are those of Kafka's own consumer.
+/// Group membership settings. The names in parentheses are those of Kafka's consumer.
 #[derive(Debug, Clone)]
 pub struct GroupOptions {
     /// The group (`group.id`).
     pub group_id: String,
     pub protocol: GroupProtocol,
-    /// A name that outlives restarts (`group.instance.id`, KIP-345).
+    /// The static member ID, which survives restarts (`group.instance.id`, KIP-345).
     pub instance_id: Option<String>,
-    /// How long the member may be silent before the group removes it (`session.timeout.ms`).
+    /// How long the group keeps a member that sends no heartbeats (`session.timeout.ms`).
     pub session_timeout: Duration,
     /// How often the member sends heartbeats (`heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
-    /// How long the others wait for it when the group changes (`max.poll.interval.ms`).
+    /// How long a rebalance waits for this member (`max.poll.interval.ms`).
     pub rebalance_timeout: Duration,
-    /// Whether what was read is committed without asking (`enable.auto.commit`).
+    /// Whether the offsets of processed records are committed automatically (`enable.auto.commit`).
     pub auto_commit: bool,
     /// How often offsets are committed automatically (`auto.commit.interval.ms`).
     pub auto_commit_interval: Duration,

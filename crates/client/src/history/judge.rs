@@ -6,13 +6,13 @@ use super::{Found, Outcome, Verdict};
 
 type Sent = BTreeMap<i32, Vec<(String, Outcome)>>;
 
-/// Lost, unseen, duplicated, out of order and phantom records.
+/// Finds lost, unseen, duplicated, out-of-order and phantom records.
 pub(super) fn judge_log(sent: &Sent, found: &[Found]) -> Verdict {
     let mut verdict = Verdict::default();
     let mut places: HashMap<(i32, &str), usize> = HashMap::with_capacity(found.len());
     let mut ends: HashMap<i32, i64> = HashMap::new();
     for (place, record) in found.iter().enumerate() {
-        // Only the first position counts for the order. A repetition is an error of its own.
+        // Only the first occurrence determines the order. A duplicate is reported separately.
         if *places.entry((record.partition, &record.name)).or_insert(place) != place {
             verdict.duplicated.push(record.name.clone());
         }
@@ -44,7 +44,7 @@ pub(super) fn judge_log(sent: &Sent, found: &[Found]) -> Verdict {
     verdict
 }
 
-/// Offsets with two different records, according to acknowledgements or readers.
+/// Finds offsets that have two different records, according to acknowledgements or readers.
 pub(super) fn judge_offsets<'a>(
     sent: &'a Sent,
     given: impl Iterator<Item = &'a Found>,

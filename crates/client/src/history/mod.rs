@@ -1,6 +1,6 @@
-//! Records what clients were told and which records they read, to check it afterwards. The terms
-//! are those of Jepsen's workload for Kafka: what was sent and with which result ([`Outcome`]),
-//! what each reader got, and what the log contains at the end.
+//! Records what clients sent and read, so that it can be checked afterwards. The terms follow Jepsen's Kafka
+//! workload: what was sent and with which [`Outcome`], what each reader received, and what the log contains at the
+//! end.
 
 mod judge;
 mod reads;
@@ -16,7 +16,7 @@ pub use verdict::{Indeterminate, Verdict};
 /// The result of sending a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// Unknown: the record may be in the log or not.
+    /// The record may or may not be in the log.
     Unknown,
     /// Permanently rejected. The record must not be in the log.
     Rejected,
@@ -24,12 +24,12 @@ pub enum Outcome {
     Acked(Option<i64>),
 }
 
-/// A record that a reader got.
+/// A record that a reader received.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Found {
     pub partition: i32,
     pub offset: i64,
-    /// The text that its sender made unique.
+    /// The unique text that the sender gave the record.
     pub name: String,
 }
 
@@ -83,8 +83,8 @@ impl History {
         self.acked == 0
     }
 
-    /// The acknowledged records of each partition in the order they were sent in: partition, name, and the offset where
-    /// the broker said one.
+    /// The acknowledged records of each partition in send order, as partition, name, and offset if the broker
+    /// returned one.
     pub fn acked(&self) -> impl Iterator<Item = (i32, &str, Option<i64>)> {
         self.sent.iter().flat_map(|(partition, records)| {
             records.iter().filter_map(|(name, outcome)| match outcome {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::{Found, Verdict};
 
-/// For each partition, an offset that the group has certainly committed. A later request for the
-/// group's offsets must return this one or a later one.
+/// For each partition, an offset that the group is known to have committed. A later offset fetch must not return a
+/// lower one.
 pub type CommitFloor = BTreeMap<i32, i64>;
 
 /// The reads of one member with one assignment.
@@ -15,7 +15,7 @@ pub(super) struct Reading {
     given: Vec<Found>,
 }
 
-/// Everything the members of one group were given.
+/// All records that the members of one group received.
 #[derive(Debug, Clone, Default)]
 pub struct Reads {
     readings: Vec<Reading>,
@@ -29,8 +29,8 @@ impl Reads {
         self.committed.clone()
     }
 
-    /// Notes that a member got an assignment. `floor` must be taken before it joined. Returns the
-    /// number of this reading.
+    /// Records that a member received an assignment. `floor` must be taken before the member joined. Returns the
+    /// index of the new reading.
     pub fn begin(&mut self, floor: CommitFloor) -> usize {
         self.readings.push(Reading { floor, given: Vec::new() });
         self.readings.len() - 1

@@ -34,7 +34,7 @@ fn tells_lost_duplicated_and_swapped_apart() {
     assert_eq!(history.judge(&found(&["a", "b", "b", "c"])), only(&[], &["b"], &[]));
     assert_eq!(history.judge(&found(&["a", "b", "a", "b", "c"])), only(&[], &["a", "b"], &[]));
     assert_eq!(history.judge(&found(&["b", "a", "c"])), only(&[], &[], &["b"]));
-    // The one that came too early is named, not those it overtook.
+    // The verdict names the record that came too early, not those that it overtook.
     assert_eq!(history.judge(&found(&["c", "a", "b"])), only(&[], &[], &["c"]));
 }
 
@@ -90,7 +90,7 @@ fn one_offset_holds_one_record_whoever_says_so() {
     assert_eq!(history.judge(&[at(0, 0, "a")]).inconsistent_offsets, owned(&["0@0: a and b"]));
 }
 
-/// A history of one reading that was given these, after `a` and `b` were acked.
+/// A history in which `a`, `b` and `c` were acknowledged, and one reading received `given`.
 fn history_of_readers(given: &[Found]) -> History {
     let mut history = history(&["a", "b", "c"]);
     let floor = history.reads().floor();

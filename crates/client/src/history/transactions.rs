@@ -7,13 +7,13 @@ use super::{Found, Indeterminate, Verdict};
 /// The result of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransactionOutcome {
-    /// Unknown: either all of its records are valid, or none.
+    /// Either all of the transaction's records are committed, or none.
     Unknown,
     Committed,
     Aborted,
 }
 
-/// Number of a transaction in its history.
+/// The index of a transaction in its history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionNumber(usize);
 
@@ -29,7 +29,7 @@ pub struct TransactionHistory {
 struct Sent {
     producer: usize,
     outcome: TransactionOutcome,
-    /// Partition and name, in the order they were sent in.
+    /// Partition and name, in send order.
     records: Vec<(i32, String)>,
 }
 

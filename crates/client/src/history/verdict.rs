@@ -30,12 +30,12 @@ pub struct Verdict {
     pub phantoms: Vec<String>,
 }
 
-/// Records with an unknown result. None of them is an error.
+/// Counts of records with an unknown outcome. Neither case is an error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Indeterminate {
-    /// Those that are in the log.
+    /// Records that are in the log.
     pub present: usize,
-    /// Those that are not.
+    /// Records that are not in the log.
     pub absent: usize,
 }
 
@@ -67,8 +67,8 @@ impl Verdict {
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // The first three are always printed, the others only if they have records.
-        let told = self.faults().into_iter().enumerate().filter(|(place, (_, names))| *place < 3 || !names.is_empty());
-        for (place, (fault, names)) in told {
+        let shown = self.faults().into_iter().enumerate().filter(|(place, (_, names))| *place < 3 || !names.is_empty());
+        for (place, (fault, names)) in shown {
             let separator = if place > 0 { ", " } else { "" };
             let some = names.iter().take(5).cloned().collect::<Vec<_>>().join(", ");
             write!(f, "{separator}{} {fault} [{some}]", names.len())?;

@@ -1,4 +1,4 @@
-//! Records of the topics coordinators keep: a key that begins with its type, a value that begins with its version.
+//! Decodes the records of the coordinators' topics. A key begins with its type, and a value with its version.
 
 use std::ops::RangeInclusive;
 
@@ -17,7 +17,7 @@ static BLOBS: [(&str, MessageSchema); 2] = [
     ("assignment", MessageSchema::of::<ConsumerProtocolAssignment>()),
 ];
 
-/// The records of one such topic.
+/// The record types of one coordinator topic.
 #[derive(Debug)]
 pub struct CoordinatorRecords(pub &'static [RecordType]);
 
@@ -50,7 +50,7 @@ impl CoordinatorRecords {
         value_of(self.key(key)?.0, value).map(|(_, value)| value)
     }
 
-    /// Key and value as JSON. What cannot be read is said in place of the key, as in Kafka.
+    /// Returns the key and value as JSON. As in Kafka, a decoding error is returned in place of the key.
     ///
     /// # Errors
     /// There is no key.
@@ -113,28 +113,27 @@ fn read_value(record: &RecordType, bytes: &Bytes) -> Result<(i16, Value), String
 
 fn value_of(record: &RecordType, bytes: &Bytes) -> Result<(i16, Value), String> {
     let (version, mut value) = read_value(record, bytes)?;
-    // Only classic groups have one.
+    // Only classic groups have a `protocolType`.
     if matches!(value.get("protocolType"), Some(Value::Text(protocol)) if *protocol == CONSUMER_PROTOCOL) {
-        open_members(&mut value);
+        decode_members(&mut value);
     }
     Ok((version, value))
 }
 
-/// Replaces the members' subscription and assignment bytes by their decoded form. Bytes that cannot
-/// be decoded stay.
-fn open_members(group: &mut Value) {
+/// Replaces the members' subscription and assignment bytes with their decoded form. Undecodable bytes are kept.
+fn decode_members(group: &mut Value) {
     let Some(Value::List(members)) = group.get_mut("members") else { return };
     for member in members {
         for (name, message) in &BLOBS {
             let Some(blob) = member.get_mut(name) else { continue };
             let Value::Bytes(bytes) = &*blob else { continue };
-            let opened = version(name, bytes).and_then(|(version, rest)| {
-                // Of a newer version, the known fields are decoded.
+            let decoded = version(name, bytes).and_then(|(version, rest)| {
+                // For a newer version, decode the known fields.
                 let known = version.min(*message.versions.end());
                 read(name, message, rest, known, version)
             });
-            if let Ok(opened) = opened {
-                *blob = opened;
+            if let Ok(decoded) = decoded {
+                *blob = decoded;
             }
         }
     }
@@ -147,10 +146,18 @@ fn version(what: &str, bytes: &Bytes) -> Result<(i16, Bytes), String> {
     }
 }
 
-/// Decodes a message. `said` is the version to name in an error, as Kafka's tool does.
-fn read(what: &str, message: &MessageSchema, bytes: Bytes, version: i16, said: i16) -> Result<Value, String> {
+/// Decodes a message. An error names `reported_version`, as Kafka's tool does.
+fn read(
+    what: &str,
+    message: &MessageSchema,
+    bytes: Bytes,
+    version: i16,
+    reported_version: i16,
+) -> Result<Value, String> {
     let read = (message.read)(&mut Reader::new(bytes), version);
-    read.map_err(|error| format!("Could not read record with version {said} from {what}'s buffer due to: {error}."))
+    read.map_err(|error| {
+        format!("Could not read record with version {reported_version} from {what}'s buffer due to: {error}.")
+    })
 }
 
 fn typed(word: &str, number: i16, data: &Value) -> String {

@@ -1,4 +1,4 @@
-//! Values as Kafka's tool shows them: JSON with the fields in Kafka's order, spelled as Jackson does.
+//! Prints values as Kafka's tool does: JSON with Kafka's field order and Jackson's formatting.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use raftsman_protocol::Value;
 
-/// A value to be printed.
+/// Displays a value as JSON.
 pub struct Json<'a>(pub &'a Value);
 
 impl fmt::Display for Json<'_> {
@@ -57,7 +57,7 @@ fn quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_str("\"")
 }
 
-/// As Java's `Double.toString` and `Float.toString`.
+/// Formats a number like Java's `Double.toString` and `Float.toString`.
 pub fn java_float<T: Copy + Into<f64> + fmt::Debug + fmt::UpperExp>(value: T) -> String {
     let wide: f64 = value.into();
     match wide.abs() {

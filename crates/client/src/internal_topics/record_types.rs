@@ -1,4 +1,4 @@
-//! Which message of `crates/protocol/schema` each record of Kafka's internal topics is.
+//! Maps the record types of Kafka's internal topics to the messages in `crates/protocol/schema`.
 
 use std::ops::RangeInclusive;
 
@@ -46,7 +46,7 @@ use raftsman_protocol::{Data, DecodeError, Reader, Value};
 /// The schema of a stored message, with its Rust type erased.
 #[derive(Debug)]
 pub struct MessageSchema {
-    /// Kafka's name.
+    /// Kafka's name for the message.
     pub name: &'static str,
     pub versions: RangeInclusive<i16>,
     pub read: fn(&mut Reader, i16) -> Result<Value, DecodeError>,
@@ -62,10 +62,10 @@ fn read<M: Data>(r: &mut Reader, version: i16) -> Result<Value, DecodeError> {
     M::decode(r, version).map(|message| message.to_value(version))
 }
 
-/// A record of a coordinator's topic.
+/// A record type of a coordinator topic.
 #[derive(Debug)]
 pub struct RecordType {
-    /// What its key begins with.
+    /// The number that the record's key begins with.
     pub id: i16,
     pub key: MessageSchema,
     pub value: MessageSchema,

@@ -10,11 +10,11 @@ use crate::ClientError;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Acked {
     pub partition: i32,
-    /// The record's offset; `None` with acks=0, or where the broker only said that it has the batch already.
+    /// `None` with acks=0, or if the broker only reported the batch as a duplicate.
     pub offset: Option<i64>,
 }
 
-/// The outcome of one record: resolves when it is acknowledged or given up.
+/// A future that resolves when a record is acknowledged or has failed.
 #[derive(Debug)]
 pub struct Delivery {
     settled: oneshot::Receiver<Result<Acked, ClientError>>,

@@ -19,7 +19,7 @@ pub(crate) struct Identity {
     pub epoch: ProducerEpoch,
 }
 
-/// The identity of a transactional producer, which its coordinator gives out. Clones share it.
+/// The producer ID and epoch that the coordinator assigned to a transactional producer. Clones share them.
 #[derive(Debug, Clone)]
 pub(crate) struct TransactionalIdentity {
     pub transactional_id: Str,
@@ -66,7 +66,7 @@ impl IdentitySource {
         IdentitySource { client, shared: Mutex::default() }
     }
 
-    /// The identity all partitions begin with.
+    /// The identity that all partitions start with.
     pub async fn shared(&self, retry: &mut Retry) -> Result<Identity, ClientError> {
         let mut shared = self.shared.lock().await;
         if let Some(identity) = *shared {
@@ -77,7 +77,7 @@ impl IdentitySource {
         Ok(identity)
     }
 
-    /// An identity nobody has used yet.
+    /// Allocates an unused identity.
     pub async fn fresh(&self, retry: &mut Retry) -> Result<Identity, ClientError> {
         loop {
             match self.ask().await {

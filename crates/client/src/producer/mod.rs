@@ -26,10 +26,10 @@ use crate::{Client, ClientError, ProducerRecord};
 use identity::IdentitySource;
 use sender::{PartitionSender, Queued};
 
-/// Records of one partition that may wait; further ones make the caller wait.
+/// The capacity of each partition's queue, in records. A full queue makes the caller wait.
 const QUEUED_PER_PARTITION: usize = 4_096;
 
-/// Sends records to partitions and tells for each when it is acknowledged.
+/// Sends records to partitions, and reports the outcome of each.
 #[derive(Debug)]
 pub struct Producer {
     client: Client,
@@ -62,8 +62,8 @@ impl Producer {
         Producer { transactions: Some(identity), ..Producer::new(client, options) }
     }
 
-    /// Hands a record over. The returned [`Delivery`] resolves when it is acknowledged or given up; dropping it does
-    /// not take the record back. Waits while the partition's queue is full.
+    /// Enqueues a record. The returned [`Delivery`] resolves when the record is acknowledged or has failed.
+    /// Dropping the `Delivery` does not cancel the send. Waits while the partition's queue is full.
     ///
     /// # Errors
     /// The topic does not exist or has no such partition.
@@ -72,8 +72,8 @@ impl Producer {
         self.enqueue(record, partition, None, None).await
     }
 
-    /// Like [`send`](Producer::send), to a partition that is known to exist. The record is tried until
-    /// `deadline`, however many batches wait before it. If a broker finds it invalid, only records with
+    /// Like [`send`](Producer::send), for a partition that is known to exist. The record is retried until
+    /// `deadline`, however many batches precede it. If a broker rejects the record as invalid, only records with
     /// the same deadline fail with it.
     ///
     /// # Errors
@@ -110,8 +110,8 @@ impl Producer {
         Ok(partition)
     }
 
-    /// Hands a record to its partition's task. If the record is given up, `failures` is told the error; it is dropped
-    /// when the record is settled.
+    /// Passes a record to its partition's task. If the record fails, the error is sent to `failures`. That sender
+    /// is dropped once the record's outcome is known.
     pub(crate) async fn enqueue(
         &self,
         record: ProducerRecord,
@@ -143,14 +143,14 @@ impl Producer {
         queue
     }
 
-    /// Gives up all unacknowledged records. They may still be written.
+    /// Abandons all unacknowledged records. They may still be written.
     pub(crate) async fn stop_sending(&self) {
         let mut state = self.state.lock().await;
         state.queues.clear();
         state.senders.shutdown().await;
     }
 
-    /// Waits until every record handed over is acknowledged or given up, and ends the producer.
+    /// Waits until every enqueued record is acknowledged or has failed, and closes the producer.
     pub async fn close(self) {
         let Senders { queues, mut senders, .. } = self.state.into_inner();
         drop(queues);

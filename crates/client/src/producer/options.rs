@@ -7,7 +7,7 @@ use crate::Partitioner;
 /// Which replicas must have a record before it is acknowledged (`acks`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Acks {
-    /// None: a record counts as acknowledged once it is sent.
+    /// No replica: a record is treated as acknowledged once it is sent.
     None,
     /// Only the leader.
     Leader,
@@ -27,24 +27,24 @@ impl Acks {
     }
 }
 
-/// How a producer sends. The names in brackets are those of Kafka's own producer.
+/// Producer settings. The names in parentheses are those of Kafka's producer.
 #[derive(Debug, Clone)]
 pub struct ProducerOptions {
     /// Which replicas must have a record (`acks`).
     pub acks: Acks,
     /// Whether brokers drop repeated batches (`enable.idempotence`); only with [`Acks::All`].
     pub is_idempotent: bool,
-    /// A batch is not filled beyond this, in bytes before compression (`batch.size`).
+    /// The maximum batch size, in bytes before compression (`batch.size`).
     pub batch_bytes: usize,
     /// How long a batch waits for more records (`linger.ms`).
     pub linger: Duration,
     /// The codec (`compression.type`).
     pub compression: Compression,
-    /// How long a record is tried before it is given up (`delivery.timeout.ms`).
+    /// How long a record is retried before it fails (`delivery.timeout.ms`).
     pub delivery_timeout: Duration,
     /// How long a broker may wait for its replicas (`request.timeout.ms`).
     pub request_timeout: Duration,
-    /// How often a batch is sent again within the delivery timeout (`retries`).
+    /// The maximum number of retries of a batch within the delivery timeout (`retries`).
     pub retries: u32,
     /// The largest record and batch, in bytes before compression (`max.request.size`).
     pub max_request_bytes: usize,

@@ -19,7 +19,7 @@ use crate::{BrokerAddress, Client, Lane, ProducerRecord};
 
 /// The last version with topic names; hints about new leaders come with 10 (KIP-951).
 const PRODUCE_VERSION: i16 = 12;
-/// The last version for partitions that were announced to the transaction's coordinator. Later ones add them (KIP-890).
+/// The last version that requires AddPartitionsToTxn. Later versions add the partition implicitly (KIP-890).
 const PRODUCE_ANNOUNCED_VERSION: i16 = 11;
 
 /// A record waiting for its batch.
@@ -28,9 +28,9 @@ pub(super) struct Queued {
     pub record: ProducerRecord,
     pub timestamp_ms: i64,
     pub settle: oneshot::Sender<Result<Acked, ClientError>>,
-    /// Gets the error if the record is given up.
+    /// Receives the error if the record fails.
     pub failures: Option<mpsc::Sender<ClientError>>,
-    /// Replaces the delivery timeout. That of a batch is the latest of its records.
+    /// Overrides the delivery timeout. A batch uses the latest deadline of its records.
     pub deadline: Option<Instant>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct PartitionSender {
     topic: Arc<str>,
     partition: i32,
     queued: mpsc::Receiver<Queued>,
-    /// A record that did not fit in the batch before.
+    /// A record that did not fit in the previous batch.
     held: Option<Queued>,
     identity: Option<Identity>,
     /// Whether a batch with an unknown outcome was sent under the shared identity, so that its
@@ -51,29 +51,29 @@ pub(super) struct PartitionSender {
     /// The sequence of the next record.
     sequence: i32,
     transactions: Option<TransactionalIdentity>,
-    /// An epoch in which a batch was given up. Later sequence numbers of it cannot be used.
-    spent: Option<Identity>,
-    /// What is left of a batch that was split. The last part goes first.
+    /// The identity under which a transactional batch failed. Its later sequence numbers cannot be used.
+    failed_identity: Option<Identity>,
+    /// The remaining parts of a split batch, as a stack.
     parts: Vec<Vec<Queued>>,
 }
 
-/// What an attempt to send a batch means for the next one.
+/// The outcome of one attempt to send a batch.
 enum Attempt {
     Acked(Option<i64>),
-    /// The batch was not appended, or that is unknown. It is sent again, at once if the new leader
+    /// The batch was not appended, or the outcome is unknown. The batch is retried, immediately if the new leader
     /// is known.
     Again {
         error: ClientError,
-        at_once: bool,
+        immediately: bool,
     },
-    /// No further try can succeed.
+    /// The error is not retriable.
     Failed(ClientError),
-    /// The broker has forgotten this producer, and nothing of the batch was ever sent before.
-    Forgotten(ClientError),
+    /// The broker has no state for this producer ID, and this was the batch's first attempt.
+    UnknownProducer(ClientError),
 }
 
-/// Where to cut a rejected batch, so that records do not fail because of their neighbors. Records with
-/// the same deadline belong together, and are only parted because of their size.
+/// Where to split a rejected batch, so that records do not fail because of their neighbors. Records with the same
+/// deadline belong together, and are separated only if the batch is too large.
 fn split_point(batch: &[Queued], error: &ClientError) -> Option<usize> {
     match error.code()? {
         ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => (batch.len() > 1).then_some(batch.len() / 2),
@@ -104,7 +104,7 @@ impl PartitionSender {
             needs_fresh_identity: false,
             sequence: 0,
             transactions: None,
-            spent: None,
+            failed_identity: None,
             parts: Vec::new(),
         }
     }
@@ -117,16 +117,16 @@ impl PartitionSender {
     pub async fn run(mut self) {
         while let Some(mut batch) = self.next_batch().await {
             let mut outcome = self.deliver(&batch).await;
-            // A rejected batch has not used its sequences.
+            // A rejected batch has not consumed its sequence numbers.
             while let Some(at) = outcome.as_ref().err().and_then(|error| split_point(&batch, error)) {
                 self.parts.push(batch.split_off(at));
                 outcome = self.deliver(&batch).await;
             }
             if let (Err(error), Some(identity)) = (&outcome, &self.transactions) {
                 outcome = Err(error.clone().or_fenced(&identity.transactional_id));
-                self.spent = Some(identity.current());
+                self.failed_identity = Some(identity.current());
             } else if outcome.is_err() {
-                // Whether the batch was appended may stay unknown: its sequences must not be used again.
+                // The batch may have been appended, so its sequence numbers must not be reused.
                 self.needs_fresh_identity = self.identity.take().is_some() || self.needs_fresh_identity;
                 self.sequence = 0;
             }
@@ -136,13 +136,13 @@ impl PartitionSender {
                     let _ = failures.try_send(error.clone());
                 }
                 let acked = |base: Option<i64>| Acked { partition: self.partition, offset: base.map(|base| base + i) };
-                // Nobody waits for a delivery that was dropped.
+                // The caller may have dropped the `Delivery`.
                 let _ = queued.settle.send(outcome.clone().map(acked));
             }
         }
     }
 
-    /// The next records, as many as a batch may hold, waiting for the first one and then for `linger`.
+    /// Collects the next batch. Waits for the first record, and then up to `linger` for more.
     async fn next_batch(&mut self) -> Option<Vec<Queued>> {
         if let Some(part) = self.parts.pop() {
             return Some(part);
@@ -154,8 +154,8 @@ impl PartitionSender {
         let mut size = first.record.size_in_bytes();
         let mut batch = vec![first];
         let full_at = Instant::now() + self.options.linger;
-        let most = self.options.batch_bytes.min(self.options.max_request_bytes);
-        while size < most {
+        let max_bytes = self.options.batch_bytes.min(self.options.max_request_bytes);
+        while size < max_bytes {
             let next = match self.queued.try_recv() {
                 Ok(next) => next,
                 Err(_) if self.options.linger.is_zero() => break,
@@ -165,7 +165,7 @@ impl PartitionSender {
                 },
             };
             size += next.record.size_in_bytes();
-            if size > most {
+            if size > max_bytes {
                 self.held = Some(next);
                 break;
             }
@@ -176,9 +176,9 @@ impl PartitionSender {
 
     /// Sends one batch until it is acknowledged. Returns the offset of its first record.
     async fn deliver(&mut self, batch: &[Queued]) -> Result<Option<i64>, ClientError> {
-        let (size, most) = (batch[0].record.size_in_bytes(), self.options.max_request_bytes);
-        if size > most {
-            let message = format!("the record has about {size} bytes, and max.request.size is {most}");
+        let (size, max_bytes) = (batch[0].record.size_in_bytes(), self.options.max_request_bytes);
+        if size > max_bytes {
+            let message = format!("the record has about {size} bytes, and max.request.size is {max_bytes}");
             return Err(ClientError::Server { code: ErrorCode::RecordListTooLarge, message });
         }
         let left = batch.iter().filter_map(|queued| queued.deadline).max().map(|deadline| deadline - Instant::now());
@@ -197,17 +197,17 @@ impl PartitionSender {
                     return Ok(base_offset);
                 }
                 Attempt::Failed(error) => return Err(error),
-                Attempt::Forgotten(error) => {
+                Attempt::UnknownProducer(error) => {
                     tracing::debug!(topic = %self.topic, partition = self.partition, %error, "producer id renewed");
                     self.identity = Some(self.identities.fresh(&mut retry).await?);
                     self.sequence = 0;
                     bytes = self.encode(batch, &mut retry).await?;
                 }
                 Attempt::Again { error, .. } if attempts == self.options.retries => return Err(error),
-                Attempt::Again { error, at_once } => {
+                Attempt::Again { error, immediately } => {
                     attempts += 1;
                     tracing::debug!(topic = %self.topic, partition = self.partition, %error, "batch sent again");
-                    if !at_once {
+                    if !immediately {
                         let at = format!("{}-{}", self.topic, self.partition);
                         retry.pause(|| format!("records for {at}: {error}")).await?;
                     }
@@ -220,7 +220,7 @@ impl PartitionSender {
         let mut builder = BatchBuilder::new(self.options.compression);
         if let Some(transactions) = &self.transactions {
             let identity = transactions.current();
-            if self.spent == Some(identity) {
+            if self.failed_identity == Some(identity) {
                 return Err(ClientError::Closed);
             }
             if self.identity.replace(identity) != Some(identity) {
@@ -245,13 +245,13 @@ impl PartitionSender {
     }
 
     async fn attempt(&mut self, bytes: &Bytes, attempts: u32, retry: &Retry) -> Attempt {
-        // Metadata that is held during a request would have to be copied for each new leader.
+        // Do not hold the metadata during the request, or each leader change would have to copy it.
         let (seen, leader) = {
             let metadata = self.client.metadata();
             (metadata.version, metadata.leader(&self.topic, self.partition))
         };
         let Some(leader) = leader else {
-            return self.look_again(seen, ErrorCode::LeaderNotAvailable).await;
+            return self.refresh_leaders(seen, ErrorCode::LeaderNotAvailable).await;
         };
         let version = self.version();
         let sent = async {
@@ -261,7 +261,8 @@ impl PartitionSender {
                 connection.send_without_response(&request, version).await?;
                 return Ok(None);
             }
-            // The broker responds within the request's own timeout; beyond it the connection is dead.
+            // The broker responds within the request's own timeout, so a longer wait means that the connection is
+            // dead.
             let left = retry.deadline().saturating_duration_since(Instant::now());
             let max_wait =
                 (self.options.request_timeout + Duration::from_secs(1)).min(left.max(Duration::from_secs(1)));
@@ -269,12 +270,12 @@ impl PartitionSender {
         };
         match sent.await {
             Ok(None) => Attempt::Acked(None),
-            Ok(Some(response)) => self.judge(response, attempts, seen).await,
+            Ok(Some(response)) => self.handle_response(response, attempts, seen).await,
             Err(error) if error.is_retriable() => {
                 // The connection is gone; the metadata may already name another leader.
                 let fresh = self.client.refresh(seen, &[&self.topic]).await;
                 let moved = fresh.is_ok_and(|m| m.leader(&self.topic, self.partition).is_some_and(|l| l != leader));
-                Attempt::Again { error, at_once: moved }
+                Attempt::Again { error, immediately: moved }
             }
             Err(error) => Attempt::Failed(error),
         }
@@ -300,10 +301,10 @@ impl PartitionSender {
         }
     }
 
-    async fn judge(&mut self, response: ProduceResponse, attempts: u32, seen: u64) -> Attempt {
+    async fn handle_response(&mut self, response: ProduceResponse, attempts: u32, seen: u64) -> Attempt {
         let ProduceResponse { mut responses, node_endpoints, .. } = response;
         let Some(partition) = responses.pop().and_then(|mut topic| topic.partition_responses.pop()) else {
-            return self.look_again(seen, ErrorCode::UnknownServerError).await;
+            return self.refresh_leaders(seen, ErrorCode::UnknownServerError).await;
         };
         let code = ErrorCode::from_code(partition.error_code);
         let error = || self.error(&partition);
@@ -311,7 +312,9 @@ impl PartitionSender {
             ErrorCode::None => Attempt::Acked((partition.base_offset >= 0).then_some(partition.base_offset)),
             // An earlier attempt appended the batch, and its response was lost.
             ErrorCode::DuplicateSequenceNumber => Attempt::Acked(None),
-            ErrorCode::UnknownProducerId if attempts == 0 && self.transactions.is_none() => Attempt::Forgotten(error()),
+            ErrorCode::UnknownProducerId if attempts == 0 && self.transactions.is_none() => {
+                Attempt::UnknownProducer(error())
+            }
             ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => {
                 let leader = (partition.current_leader.leader_id, partition.current_leader.leader_epoch);
                 let endpoint = node_endpoints.iter().find(|node| node.node_id == leader.0);
@@ -320,11 +323,11 @@ impl PartitionSender {
                     Some(BrokerAddress { node_id: node.node_id, host, port, rack: None })
                 });
                 if self.client.learn_leader(&self.topic, self.partition, leader, address) {
-                    return Attempt::Again { error: error(), at_once: true };
+                    return Attempt::Again { error: error(), immediately: true };
                 }
-                self.look_again(seen, code).await
+                self.refresh_leaders(seen, code).await
             }
-            _ if code.is_retriable() => self.look_again_after(seen, error()).await,
+            _ if code.is_retriable() => self.refresh_leaders_after(seen, error()).await,
             _ => Attempt::Failed(error()),
         }
     }
@@ -334,21 +337,21 @@ impl PartitionSender {
         ClientError::server(partition.error_code, message, || format!("records for {}-{}", self.topic, self.partition))
     }
 
-    async fn look_again(&self, seen: u64, code: ErrorCode) -> Attempt {
+    async fn refresh_leaders(&self, seen: u64, code: ErrorCode) -> Attempt {
         let what = || format!("records for {}-{}", self.topic, self.partition);
-        self.look_again_after(seen, ClientError::server(code.code(), None, what)).await
+        self.refresh_leaders_after(seen, ClientError::server(code.code(), None, what)).await
     }
 
-    async fn look_again_after(&self, seen: u64, error: ClientError) -> Attempt {
+    async fn refresh_leaders_after(&self, seen: u64, error: ClientError) -> Attempt {
         // After a failed refresh the sender pauses too; the next attempt refreshes again.
         match self.client.refresh(seen, &[&self.topic]).await {
-            Ok(_) => Attempt::Again { error, at_once: false },
-            Err(error) => Attempt::Again { error, at_once: false },
+            Ok(_) => Attempt::Again { error, immediately: false },
+            Err(error) => Attempt::Again { error, immediately: false },
         }
     }
 }
 
-/// Sequences wrap from the largest to 0 (KIP-98).
+/// Sequence numbers wrap from `i32::MAX` to 0 (KIP-98).
 fn next_sequence(sequence: i32, records: usize) -> i32 {
     ((i64::from(sequence) + records as i64) % (i64::from(i32::MAX) + 1)) as i32
 }

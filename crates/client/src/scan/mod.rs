@@ -14,9 +14,9 @@ pub use read::{Piece, Read, Status, read_piece, statuses};
 
 use crate::{ClientError, ConsumerRecord, ReadRequest};
 
-/// The fewest bytes of one request.
+/// The minimum size of a fetch.
 const MIN_BYTES: i64 = 64 << 10;
-/// Offsets of the first piece, before the size of records is known.
+/// The number of offsets in the first piece, before the record size is known.
 const FIRST_PIECE: i64 = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,11 +30,11 @@ pub enum Direction {
 pub struct ScanOptions {
     pub direction: Direction,
     pub read_committed: bool,
-    /// About how many bytes a piece has. The memory of a scan depends on it, and how soon it can be stopped.
+    /// The approximate size of a piece. It determines a scan's memory use and how quickly the scan can be stopped.
     pub piece_bytes: i64,
-    /// Offsets that a piece has at most. In compacted topics most of them may be empty.
+    /// The maximum number of offsets in a piece. In compacted topics, most of them may be empty.
     pub piece_offsets: i64,
-    /// How long a read waits for records that the leader loads from the bucket.
+    /// How long a read waits for records that the leader loads from object storage.
     pub max_loading: Duration,
 }
 
@@ -54,7 +54,7 @@ impl Default for ScanOptions {
 #[derive(Debug)]
 pub struct Cursor {
     pub at: TopicPartition,
-    /// Back: the offsets below it are still to be read. Forward: the offsets from it on.
+    /// A backward scan has yet to read the offsets below this one, and a forward scan the offsets from this one on.
     pub position: i64,
     /// Where the range begins (back) or ends (forward).
     last: i64,
@@ -63,11 +63,11 @@ pub struct Cursor {
     pub is_held_back: bool,
 }
 
-/// What was examined so far.
+/// Totals of the records examined so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Tally {
     pub records: i64,
-    /// Keys, values and headers, unpacked.
+    /// The decompressed size of keys, values and headers.
     pub bytes: i64,
     offsets: i64,
 }
@@ -146,7 +146,8 @@ impl Cursor {
         self.position = position;
     }
 
-    /// Moves past `count` records, or to the end of the range. Transaction markers and compacted offsets do not count.
+    /// Moves past `count` records, or to the end of the range. Transaction markers and compacted offsets are not
+    /// counted.
     ///
     /// # Errors
     /// As for [`read_piece`].
@@ -187,7 +188,7 @@ pub async fn read_record(
     at: &TopicPartition,
     offset: i64,
 ) -> Result<Option<(ConsumerRecord, Status)>, ClientError> {
-    // Of the batches, only the one with the record is read. Most records are committed.
+    // Fetch only the batch that contains the record. Try `read_committed` first, because most records are committed.
     for read_committed in [true, false] {
         let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
         let records = match read_piece(read, at, request, ScanOptions::default().max_loading).await {

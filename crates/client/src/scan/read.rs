@@ -7,11 +7,11 @@ use tokio::time::{Instant, sleep};
 
 use crate::{Client, ClientError, ConsumerRecord, ReadRecords, ReadRequest};
 
-/// How often a read asks for records that the leader loads from the bucket. A request that waited at the leader
-/// would hold up all others on its connection.
+/// The polling interval for records that the leader loads from object storage. A request that waited at the leader
+/// would block all others on its connection.
 const LOADING_PAUSE: Duration = Duration::from_millis(20);
 
-/// Where records come from: the cluster, or a test.
+/// A source of records: the cluster, or a test double.
 pub trait Read {
     fn read(&self, at: &TopicPartition, request: ReadRequest)
     -> impl Future<Output = Result<ReadRecords, ClientError>>;
@@ -26,10 +26,10 @@ impl Read for Client {
 /// What a `read_committed` consumer does with a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// Also a record outside of any transaction.
+    /// Includes non-transactional records.
     Committed,
     Aborted,
-    /// It is in an open transaction, or behind the start of one.
+    /// The record is at or after the start of an open transaction.
     HeldBack,
 }
 
@@ -41,7 +41,8 @@ pub struct Piece {
     pub end: i64,
 }
 
-/// Only a `read_committed` request is told of aborted transactions, so any other can take two.
+/// Reads records with their status. Only `read_committed` responses list aborted transactions, so a
+/// `read_uncommitted` read may need two requests.
 ///
 /// # Errors
 /// As for [`Client::read_records`], or the leader has not loaded the records within `max_loading`.
@@ -51,7 +52,7 @@ pub async fn read_piece(
     request: ReadRequest,
     max_loading: Duration,
 ) -> Result<Piece, ClientError> {
-    // This one is first, or a record that is compacted between the two would count as aborted.
+    // Read the committed records first, or a record compacted between the two reads would appear aborted.
     let committed = loaded(read, at, ReadRequest { read_committed: true, ..request }, max_loading).await?;
     let has_all_offsets = committed.records.len() as i64 == (committed.next - request.from).max(1);
     if request.read_committed || has_all_offsets {
@@ -101,12 +102,12 @@ fn status(committed: &ReadRecords, offset: i64) -> Option<Status> {
     }
 }
 
-/// Repeats a read that comes back empty before the end: the leader is loading from the bucket.
+/// Retries a read that returns nothing before the log end, which means that the leader is loading from object storage.
 async fn loaded(
     read: &impl Read,
     at: &TopicPartition,
     request: ReadRequest,
-    at_most: Duration,
+    max_loading: Duration,
 ) -> Result<ReadRecords, ClientError> {
     let started = Instant::now();
     loop {
@@ -114,10 +115,10 @@ async fn loaded(
         if part.next > request.from || request.from >= part.end {
             return Ok(part);
         }
-        if started.elapsed() >= at_most {
+        if started.elapsed() >= max_loading {
             let from = request.from;
             let what = format!("timed out reading offset {from} of {at} from object storage; try again later");
-            return Err(ClientError::TimedOut { ms: at_most.as_millis(), what });
+            return Err(ClientError::TimedOut { ms: max_loading.as_millis(), what });
         }
         sleep(LOADING_PAUSE).await;
     }

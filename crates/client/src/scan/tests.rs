@@ -14,7 +14,7 @@ struct Log {
     offsets: Vec<Option<Status>>,
     /// Offsets in a response, without and with `read_committed`.
     response_offsets: [i64; 2],
-    /// Empty responses that come first, as from a leader that loads from the bucket.
+    /// The number of initial empty responses, as from a leader that loads from object storage.
     loading: Cell<usize>,
     reads: Cell<usize>,
 }

@@ -2,10 +2,10 @@ use std::collections::BTreeMap;
 
 use raftsman_types::TopicIdPartition;
 
-/// Kafka's number for an offset without a record.
+/// The acknowledgement type for an offset without a record.
 const GAP: i8 = 0;
 
-/// A member's verdict on a record.
+/// How a member has handled a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acknowledgement {
     /// The record was processed.
@@ -30,12 +30,12 @@ impl Acknowledgement {
 #[derive(Debug, Default)]
 pub(super) struct Acknowledgements(BTreeMap<TopicIdPartition, BTreeMap<i64, Option<Acknowledgement>>>);
 
-/// Offsets next to each other with the same acknowledgement.
+/// A range of consecutive offsets with the same acknowledgement.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Run {
     pub first: i64,
     pub last: i64,
-    /// Kafka's number of the acknowledgement.
+    /// Kafka's numeric acknowledgement type.
     pub kind: i8,
 }
 
@@ -68,7 +68,7 @@ impl Acknowledgements {
     /// The acknowledgements of records in order, without the gaps.
     pub fn into_records(self) -> impl Iterator<Item = (TopicIdPartition, i64, Acknowledgement)> {
         self.0.into_iter().flat_map(|(at, offsets)| {
-            offsets.into_iter().filter_map(move |(offset, said)| said.map(|said| (at, offset, said)))
+            offsets.into_iter().filter_map(move |(offset, ack)| ack.map(|ack| (at, offset, ack)))
         })
     }
 }

@@ -14,10 +14,10 @@ use crate::connection::check;
 pub(super) const VERSION: i16 = 1;
 /// The epoch with which a member joins.
 const JOINING: i32 = 0;
-/// The epoch with which it leaves.
+/// The epoch with which a member leaves.
 const LEAVING: i32 = -1;
 
-/// A member's side of its membership in the group.
+/// The client-side state of a share group membership.
 #[derive(Debug)]
 pub(super) struct Membership {
     id: String,
@@ -27,14 +27,21 @@ pub(super) struct Membership {
     may_be_known: bool,
     /// When the next heartbeat is sent.
     pub due: Instant,
-    /// Whether a heartbeat is under way.
-    pub is_asking: bool,
+    /// Whether a heartbeat is in flight.
+    pub is_in_flight: bool,
 }
 
 impl Membership {
     pub fn new(now: Instant) -> Membership {
         let id = Uuid::from_random(rand::random()).to_string();
-        Membership { id, epoch: JOINING, assignment: BTreeSet::new(), may_be_known: false, due: now, is_asking: false }
+        Membership {
+            id,
+            epoch: JOINING,
+            assignment: BTreeSet::new(),
+            may_be_known: false,
+            due: now,
+            is_in_flight: false,
+        }
     }
 
     pub fn id(&self) -> Str {
@@ -47,7 +54,7 @@ impl Membership {
 
     /// The next heartbeat. The first one joins.
     pub fn heartbeat(&mut self, group: &str, topics: &[Arc<str>]) -> Heartbeat {
-        (self.is_asking, self.may_be_known) = (true, true);
+        (self.is_in_flight, self.may_be_known) = (true, true);
         Heartbeat {
             group_id: Str::copy_from(group),
             member_id: self.id(),
@@ -58,7 +65,8 @@ impl Membership {
         }
     }
 
-    /// The last heartbeat, unless the group does not have the member. Otherwise partitions would wait for it until its session ends.
+    /// Returns the leave heartbeat, unless the coordinator cannot know the member. Without that heartbeat, the
+    /// member would keep its partitions until its session expires.
     pub fn leave(&mut self, group: &str) -> Option<Heartbeat> {
         self.epoch = LEAVING;
         self.may_be_known.then(|| self.heartbeat(group, &[]))
@@ -67,14 +75,14 @@ impl Membership {
     /// Handles the response to a heartbeat.
     ///
     /// # Errors
-    /// The coordinator rejects the member for good.
+    /// The coordinator rejected the member with a non-retriable error.
     pub fn on_response(
         &mut self,
         now: Instant,
         response: Result<ShareGroupHeartbeatResponse, ClientError>,
         pause: Duration,
     ) -> Result<(), ClientError> {
-        self.is_asking = false;
+        self.is_in_flight = false;
         self.due = now + pause;
         let response = response.and_then(|response| {
             check(response.error_code, response.error_message.as_deref(), || "joining the share group".to_owned())?;

@@ -1,9 +1,7 @@
-//! A member of a share group (KIP-932): it gets records that no other member has, and acknowledges
-//! each.
+//! A share group consumer (KIP-932). It acquires records exclusively, and acknowledges each one.
 //!
-//! [`ShareConsumer::poll`] does all the work; nothing runs between its calls but requests that were
-//! sent. Reading order: [`ShareConsumer`], `membership` (heartbeats), `session` (one for each
-//! broker), `acknowledgements`.
+//! [`ShareConsumer::poll`] does all the work. Between its calls, only requests in flight make progress. Reading
+//! order: [`ShareConsumer`], `membership` (heartbeats), `session` (one for each broker), `acknowledgements`.
 
 mod acknowledgements;
 mod membership;
@@ -31,17 +29,17 @@ use crate::{Client, ClientError, ConsumerRecord, Lane, Metadata};
 
 const FETCH_VERSION: i16 = 2;
 const ACKNOWLEDGE_VERSION: i16 = 2;
-/// How long requests under way are waited for when the member leaves.
-const CLOSING: Duration = Duration::from_secs(5);
+/// How long `close` waits for requests in flight.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How a member takes part. The names in brackets are those of Kafka's own consumer.
+/// Share consumer settings. The names in parentheses are those of Kafka's consumer.
 #[derive(Debug, Clone)]
 pub struct ShareOptions {
     /// The group (`group.id`).
     pub group_id: String,
     /// How long a broker waits for records (`fetch.max.wait.ms`).
     pub max_wait: Duration,
-    /// About how many records a broker gives at a time (`max.poll.records`).
+    /// The approximate number of records that a broker returns per fetch (`max.poll.records`).
     pub max_records: i32,
     /// Whether `max_records` is exact (`share.acquire.mode=record_limit`).
     pub is_strict: bool,
@@ -58,11 +56,11 @@ impl Default for ShareOptions {
     }
 }
 
-/// A record that this member holds.
+/// A record that this member has acquired.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareRecord {
     pub record: ConsumerRecord,
-    /// How often it was delivered, including this delivery.
+    /// The delivery count, including this delivery.
     pub deliveries: i16,
     holder: AcquiringSession,
 }
@@ -78,12 +76,11 @@ struct AcquiringSession {
 /// The outcome of an acknowledgement.
 #[derive(Debug, Clone)]
 pub struct Settled {
-    /// The record's partition.
     pub partition: TopicPartition,
     pub offset: i64,
     /// The acknowledgement that was sent.
     pub acknowledgement: Acknowledgement,
-    /// Why it may not have been applied. `None` if it is stored.
+    /// Why the acknowledgement may not have been applied. `None` if it was stored.
     pub error: Option<ClientError>,
 }
 
@@ -100,12 +97,12 @@ pub struct ShareConsumer {
     settled: Vec<Settled>,
 }
 
-/// When metadata is asked for.
+/// The state of metadata refreshes.
 #[derive(Debug)]
 struct Refresh {
     is_needed: bool,
-    is_asking: bool,
-    rests_until: Instant,
+    is_in_flight: bool,
+    backoff_until: Instant,
 }
 
 #[derive(Debug)]
@@ -127,7 +124,7 @@ impl ShareConsumer {
             membership: Membership::new(now),
             sessions: BTreeMap::new(),
             requests: JoinSet::new(),
-            metadata: Refresh { is_needed: true, is_asking: false, rests_until: now },
+            metadata: Refresh { is_needed: true, is_in_flight: false, backoff_until: now },
             settled: Vec::new(),
         }
     }
@@ -136,7 +133,7 @@ impl ShareConsumer {
     /// ones.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub fn poll(&mut self, timeout: Duration) -> BoxFuture<'_, Result<Vec<ShareRecord>, ClientError>> {
         Box::pin(async move {
             let deadline = Instant::now() + timeout;
@@ -183,8 +180,8 @@ impl ShareConsumer {
     /// not acknowledged. Returns the outcomes of acknowledgements since the last call of
     /// [`settled`](Self::settled).
     pub async fn close(mut self) -> Vec<Settled> {
-        let deadline = Instant::now() + CLOSING;
-        // A request that is still under way would acquire records that are never processed.
+        let deadline = Instant::now() + CLOSE_TIMEOUT;
+        // A request still in flight would acquire records that are never processed.
         self.finish_requests(deadline).await;
         let member = self.membership.id();
         for (broker, session) in &mut self.sessions {
@@ -225,10 +222,10 @@ impl ShareConsumer {
         }
     }
 
-    /// Sends what is due. Returns when the next request may be.
+    /// Sends the requests that are due. Returns the time at which the next one may be due.
     fn send_requests(&mut self, now: Instant) -> Instant {
         let mut next = now + self.options.max_wait.max(Duration::from_millis(100));
-        if !self.membership.is_asking {
+        if !self.membership.is_in_flight {
             if self.membership.due <= now {
                 let request = self.membership.heartbeat(&self.options.group_id, &self.topics);
                 self.spawn_heartbeat(request);
@@ -237,11 +234,11 @@ impl ShareConsumer {
             }
         }
         let wanted = self.wanted();
-        if self.metadata.is_needed && !self.metadata.is_asking {
-            if self.metadata.rests_until <= now {
+        if self.metadata.is_needed && !self.metadata.is_in_flight {
+            if self.metadata.backoff_until <= now {
                 self.spawn_refresh();
             } else {
-                next = next.min(self.metadata.rests_until);
+                next = next.min(self.metadata.backoff_until);
             }
         }
         for broker in wanted.keys() {
@@ -250,11 +247,11 @@ impl ShareConsumer {
         let (member, nothing) = (self.membership.id(), BTreeSet::new());
         for (broker, session) in &mut self.sessions {
             let partitions = wanted.get(broker).unwrap_or(&nothing);
-            if session.is_asking || partitions.is_empty() && !session.has_acknowledgements() {
+            if session.is_in_flight || partitions.is_empty() && !session.has_acknowledgements() {
                 continue;
             }
-            if session.rests_until > now {
-                next = next.min(session.rests_until);
+            if session.backoff_until > now {
+                next = next.min(session.backoff_until);
                 continue;
             }
             let request = session.fetch(&self.options, &member, partitions);
@@ -286,7 +283,7 @@ impl ShareConsumer {
     }
 
     fn spawn_refresh(&mut self) {
-        self.metadata.is_asking = true;
+        self.metadata.is_in_flight = true;
         let (client, topics) = (self.client.clone(), self.topics.clone());
         self.requests.spawn(boxed(async move {
             let names: Vec<&str> = topics.iter().map(|topic| &**topic).collect();

@@ -21,13 +21,13 @@ impl ShareConsumer {
     /// Handles a response. Returns the records in it.
     ///
     /// # Errors
-    /// An error that another attempt does not solve.
+    /// A non-retriable error occurred.
     pub(super) fn take(&mut self, response: FinishedRequest) -> Result<Vec<ShareRecord>, ClientError> {
         let now = Instant::now();
         match response {
             FinishedRequest::Metadata(response) => {
-                self.metadata.is_asking = false;
-                self.metadata.rests_until = now + self.pause();
+                self.metadata.is_in_flight = false;
+                self.metadata.backoff_until = now + self.pause();
                 self.metadata.is_needed = response.is_err();
             }
             FinishedRequest::Heartbeat(response) => self.membership.on_response(now, response, self.pause())?,
@@ -73,11 +73,11 @@ impl ShareConsumer {
     /// Drops the session with a broker. It is unknown whether its last acknowledgements were
     /// applied.
     pub(super) fn lose_session(&mut self, broker: i32, error: &ClientError) {
-        // The broker may be gone, and others lead its partitions.
+        // The broker may be down, and its partitions may have new leaders.
         self.metadata.is_needed = true;
-        let rests_until = Instant::now() + self.pause();
+        let backoff_until = Instant::now() + self.pause();
         let Some(session) = self.sessions.get_mut(&broker) else { return };
-        let lost = session.lose(rests_until);
+        let lost = session.lose(backoff_until);
         for (at, offset, acknowledgement) in lost.into_iter().flat_map(Acknowledgements::into_records) {
             self.settle(at, offset, acknowledgement, Some(error.clone()));
         }
@@ -112,7 +112,7 @@ impl ShareConsumer {
         let mut records = Vec::new();
         for (at, data) in all {
             if let Some(error) = rejection(data.error_code, data.error_message.as_deref(), at) {
-                self.look_again(broker, error)?;
+                self.refresh_leaders(broker, error)?;
             } else if !data.acquired_records.is_empty() {
                 records.extend(self.read(broker, at, data)?);
             }
@@ -121,15 +121,15 @@ impl ShareConsumer {
     }
 
     /// Requests new metadata and pauses the session, because a partition has moved or is gone.
-    fn look_again(&mut self, broker: i32, error: ClientError) -> Result<(), ClientError> {
+    fn refresh_leaders(&mut self, broker: i32, error: ClientError) -> Result<(), ClientError> {
         self.metadata.is_needed = true;
-        let rests_until = Instant::now() + self.pause();
+        let backoff_until = Instant::now() + self.pause();
         if let Some(session) = self.sessions.get_mut(&broker) {
-            session.rests_until = rests_until;
+            session.backoff_until = backoff_until;
         }
         // The next heartbeat takes a deleted topic out of the assignment.
-        let passes = error.is_retriable() || error.code() == Some(ErrorCode::UnknownTopicId);
-        if passes { Ok(()) } else { Err(error) }
+        let is_transient = error.is_retriable() || error.code() == Some(ErrorCode::UnknownTopicId);
+        if is_transient { Ok(()) } else { Err(error) }
     }
 
     fn read(
@@ -153,7 +153,7 @@ impl ShareConsumer {
                 records.push(ShareRecord { deliveries: acquired.delivery_count, holder, record });
             }
         }
-        // Compaction leaves gaps, and markers of transactions are no records.
+        // Acknowledge offsets without a record as gaps. They result from compaction and transaction markers.
         let found: BTreeSet<i64> = records.iter().map(|record| record.record.offset).collect();
         for offset in data.acquired_records.iter().flat_map(|acquired| acquired.first_offset..=acquired.last_offset) {
             if !found.contains(&offset) {

@@ -11,12 +11,12 @@ use tokio::time::Instant;
 use super::ShareOptions;
 use super::acknowledgements::{Acknowledgement, Acknowledgements};
 
-/// The epoch of a request that begins a session.
+/// The session epoch that opens a session.
 const FIRST: i32 = 0;
-/// The epoch of a request that ends it.
+/// The session epoch that closes a session.
 const FINAL: i32 = -1;
 const MAX_BYTES: i32 = 50 << 20;
-/// Kafka's number of the mode in which `max_records` is exact (KIP-1206).
+/// The acquire mode in which `max_records` is exact (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
 
 /// A member's session with a broker, which remembers the partitions that the member fetches from.
@@ -27,12 +27,12 @@ pub(super) struct Session {
     epoch: i32,
     partitions: BTreeSet<TopicIdPartition>,
     waiting: Acknowledgements,
-    /// Acknowledgements in the request under way.
+    /// The acknowledgements in the request in flight.
     sent: Acknowledgements,
-    /// Whether a request is under way. There is one at a time.
-    pub is_asking: bool,
+    /// Whether a request is in flight. A session has at most one.
+    pub is_in_flight: bool,
     /// No request is sent before this time.
-    pub rests_until: Instant,
+    pub backoff_until: Instant,
 }
 
 impl Session {
@@ -43,8 +43,8 @@ impl Session {
             partitions: BTreeSet::new(),
             waiting: Acknowledgements::default(),
             sent: Acknowledgements::default(),
-            is_asking: false,
-            rests_until: now,
+            is_in_flight: false,
+            backoff_until: now,
         }
     }
 
@@ -66,14 +66,14 @@ impl Session {
         self.waiting.add(at, offset, None);
     }
 
-    /// The next request, with all acknowledgements that wait.
+    /// Builds the next fetch request, which carries all pending acknowledgements.
     pub fn fetch(
         &mut self,
         options: &ShareOptions,
         member: &Str,
         wanted: &BTreeSet<TopicIdPartition>,
     ) -> ShareFetchRequest {
-        self.is_asking = true;
+        self.is_in_flight = true;
         self.sent = std::mem::take(&mut self.waiting);
         let acknowledged: BTreeSet<TopicIdPartition> = self.sent.partitions().copied().collect();
         let mut named: BTreeSet<TopicIdPartition> = wanted.difference(&self.partitions).copied().collect();
@@ -121,7 +121,7 @@ impl Session {
         if self.epoch == FIRST {
             return None;
         }
-        self.is_asking = true;
+        self.is_in_flight = true;
         self.sent = std::mem::take(&mut self.waiting);
         let mut topics: Vec<AcknowledgeTopic> = Vec::new();
         for at in self.sent.partitions() {
@@ -146,18 +146,18 @@ impl Session {
         })
     }
 
-    /// The broker has carried out the request. Returns the acknowledgements that were in it.
+    /// Advances the session after a successful request. Returns the acknowledgements that the request carried.
     pub fn on_response(&mut self) -> Acknowledgements {
-        self.is_asking = false;
+        self.is_in_flight = false;
         self.epoch = if self.epoch == i32::MAX { FIRST + 1 } else { self.epoch + 1 };
         std::mem::take(&mut self.sent)
     }
 
     /// Drops the session; other members will get its records. Returns the acknowledgements without
     /// a response: those sent and those still waiting.
-    pub fn lose(&mut self, rests_until: Instant) -> [Acknowledgements; 2] {
+    pub fn lose(&mut self, backoff_until: Instant) -> [Acknowledgements; 2] {
         let (sent, waiting) = (std::mem::take(&mut self.sent), std::mem::take(&mut self.waiting));
-        *self = Session { id: self.id + 1, rests_until, ..Session::new(rests_until) };
+        *self = Session { id: self.id + 1, backoff_until, ..Session::new(backoff_until) };
         [sent, waiting]
     }
 }

@@ -1,9 +1,8 @@
 //! A transactional producer (KIP-98): records for several partitions, and the consumed offsets, are
 //! committed atomically.
 //!
-//! The brokers decide which protocol is spoken. With `transaction.version` 2 a partition joins the
-//! transaction by being written to, and each transaction has an epoch of its own (KIP-890). Earlier
-//! versions use AddPartitionsToTxn.
+//! The brokers determine the protocol. With `transaction.version` 2, writing to a partition adds it to the
+//! transaction, and each transaction has its own epoch (KIP-890). Earlier versions use AddPartitionsToTxn.
 //!
 //! Reading order: [`TransactionalProducer`], [`Transaction`], `session`.
 

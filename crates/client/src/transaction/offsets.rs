@@ -14,24 +14,24 @@ use crate::producer::Identity;
 use crate::{ClientError, Lane};
 
 const ADD_OFFSETS_VERSION: i16 = 4;
-/// From this version on a commit adds the group to the transaction (KIP-890); the one before is for groups added already.
+/// From this version on, a commit adds the group to the transaction (KIP-890). Earlier ones need AddOffsetsToTxn.
 const COMMIT_VERSION: i16 = 5;
 const COMMIT_PLAIN_VERSION: i16 = 4;
 
-/// A group, and the member that read its records. Offsets of a member that was replaced meanwhile are rejected.
+/// Identifies the group member that read the records. The coordinator rejects offsets from a replaced member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMetadata {
     pub group_id: String,
-    /// Its generation; -1 for a consumer that assigned itself partitions.
+    /// -1 for a consumer with a manual assignment.
     pub generation_id: i32,
-    /// The member, or empty.
+    /// Empty if the consumer is not a group member.
     pub member_id: String,
-    /// The member's own name (`group.instance.id`).
+    /// The static member ID (`group.instance.id`).
     pub instance_id: Option<String>,
 }
 
 impl Session {
-    /// Makes the offsets after the last records read part of the transaction.
+    /// Adds consumed offsets to the transaction. Each is the offset after the last record read.
     pub async fn commit_offsets(
         &mut self,
         group: &GroupMetadata,

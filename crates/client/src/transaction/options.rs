@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use crate::ProducerOptions;
 
-/// Settings of a transactional producer. The names in brackets are those of Kafka's own producer.
+/// Transactional producer settings. The names in parentheses are those of Kafka's producer.
 #[derive(Debug, Clone)]
 pub struct TransactionOptions {
-    /// The name under which only the newest producer can write (`transactional.id`).
+    /// The ID under which only the newest producer can write (`transactional.id`).
     pub transactional_id: String,
     /// How long a transaction may be open before its coordinator aborts it (`transaction.timeout.ms`).
     pub timeout: Duration,

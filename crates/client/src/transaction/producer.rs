@@ -19,15 +19,14 @@ pub struct TransactionalProducer {
 /// The state that the last transaction may have at the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LastTransaction {
-    /// It is over.
+    /// The transaction was committed or aborted.
     Ended,
-    /// It may be open, and batches of it may be on their way.
+    /// The transaction may be open, and its batches may be in flight.
     Open,
 }
 
 impl TransactionalProducer {
-    /// Takes over a transactional id. Its earlier producers can no longer write, and what they left
-    /// open is aborted.
+    /// Takes over a transactional ID. Its earlier producers are fenced, and their open transaction is aborted.
     ///
     /// # Errors
     /// The brokers reject the transactional id or the timeout, or no server responded in time.
@@ -39,18 +38,18 @@ impl TransactionalProducer {
         Ok(TransactionalProducer { session, producer, state: LastTransaction::Ended })
     }
 
-    /// Begins a transaction. One that was dropped before its end is aborted first.
+    /// Begins a transaction. If the previous one was dropped unfinished, it is aborted first.
     ///
     /// # Errors
-    /// That failed; [`ClientError::Fenced`] ends this producer.
+    /// That abort failed. After [`ClientError::Fenced`], this producer is unusable.
     pub async fn begin(&mut self) -> Result<Transaction<'_>, ClientError> {
         self.settle().await?;
         let (failures, failed) = mpsc::channel(1);
         Ok(Transaction { of: self, partitions: BTreeSet::new(), is_started: false, failures, failed })
     }
 
-    /// Makes sure that the last transaction is over: aborts one that was dropped before its end, or whose commit has an
-    /// unknown outcome and has not reached the coordinator.
+    /// Ensures that the previous transaction has ended. Aborts it if it was dropped unfinished, or if its commit
+    /// had an unknown outcome and did not reach the coordinator.
     ///
     /// # Errors
     /// As for [`begin`](Self::begin).
@@ -58,16 +57,15 @@ impl TransactionalProducer {
         if self.state == LastTransaction::Open { self.abort(false).await } else { Ok(()) }
     }
 
-    /// Aborts the last transaction. If not all of its records are acknowledged, some may arrive later: only a new epoch keeps
-    /// them out of the next transaction.
+    /// Aborts the last transaction. Unacknowledged records may still arrive later, and only a new epoch keeps them
+    /// out of the next transaction.
     async fn abort(&mut self, is_settled: bool) -> Result<(), ClientError> {
         if !is_settled {
             self.producer.stop_sending().await;
         }
         let needs_epoch = match self.session.end(false).await {
             Ok(()) => !is_settled && !self.session.identity.has_epochs(),
-            // The coordinator knows no open transaction: it was ended before, or nothing of it
-            // arrived.
+            // The coordinator has no open transaction: it had already ended, or none of its requests arrived.
             Err(error) if error.code() == Some(ErrorCode::InvalidTxnState) => true,
             Err(error) => return Err(error),
         };
@@ -79,11 +77,11 @@ impl TransactionalProducer {
     }
 }
 
-/// An open transaction. Dropped, it is aborted when the next one begins, or by its timeout.
+/// An open transaction. If it is dropped, it is aborted when the next one begins or when it times out.
 #[derive(Debug)]
 pub struct Transaction<'a> {
     of: &'a mut TransactionalProducer,
-    /// The partitions that the coordinator was told of.
+    /// The partitions that were added with AddPartitionsToTxn.
     partitions: BTreeSet<TopicPartition>,
     is_started: bool,
     /// Each record in flight holds a clone.
@@ -92,7 +90,7 @@ pub struct Transaction<'a> {
 }
 
 impl Transaction<'_> {
-    /// Hands a record over. Its [`Delivery`] need not be waited for: [`commit`](Transaction::commit) does.
+    /// Enqueues a record. The caller need not await the [`Delivery`], because [`commit`](Transaction::commit) does.
     ///
     /// # Errors
     /// The topic does not exist or has no such partition, or the coordinator rejects the partition.
@@ -110,7 +108,8 @@ impl Transaction<'_> {
     /// Commits offsets of a group together with the records: the offset after the last record read of each partition.
     ///
     /// # Errors
-    /// The group's coordinator rejects them, for example because the member was replaced. Abort then.
+    /// The group coordinator rejected the offsets, for example because the member was replaced. The caller should
+    /// abort.
     pub async fn send_offsets(
         &mut self,
         group: &GroupMetadata,
@@ -131,13 +130,13 @@ impl Transaction<'_> {
     /// Waits until all records are acknowledged, and commits.
     ///
     /// # Errors
-    /// [`ClientError::Aborted`]: nothing of the transaction counts, because a record could not be written. After any other
-    /// error it is unknown whether it was committed.
+    /// [`ClientError::Aborted`] if a record could not be written, in which case nothing is committed. After any
+    /// other error, it is unknown whether the transaction was committed.
     pub async fn commit(self) -> Result<(), ClientError> {
         let Transaction { of, is_started, failures, mut failed, .. } = self;
         drop(failures);
         if let Some(cause) = failed.recv().await {
-            // If this fails, too, the next transaction begins with another try.
+            // If the abort fails too, the next `begin` retries it.
             let aborted = of.abort(false).await;
             tracing::debug!(?aborted, %cause, "transaction aborted");
             return Err(ClientError::Aborted { cause: Box::new(cause) });
@@ -149,10 +148,10 @@ impl Transaction<'_> {
         Ok(())
     }
 
-    /// Aborts: nothing that was sent counts.
+    /// Aborts the transaction.
     ///
     /// # Errors
-    /// The coordinator could not be told. The transaction will not be committed all the same.
+    /// The abort request failed. Even so, the transaction will not be committed.
     pub async fn abort(self) -> Result<(), ClientError> {
         let Transaction { of, is_started, failures, mut failed, .. } = self;
         drop(failures);

@@ -15,10 +15,10 @@ use crate::{Client, ClientError, Lane};
 const INIT_PRODUCER_ID_VERSION: i16 = 5;
 /// The last version that clients send.
 const ADD_PARTITIONS_VERSION: i16 = 3;
-/// The version whose response has the next epoch (KIP-890), and the last one before.
+/// The first version whose response has the next epoch (KIP-890).
 const END_TXN_VERSION: i16 = 5;
 const END_TXN_PLAIN_VERSION: i16 = 4;
-/// The version with finalized features.
+/// The first version with finalized features.
 const API_VERSIONS_VERSION: i16 = 3;
 const TRANSACTION_VERSION: &str = "transaction.version";
 /// From this level of `transaction.version` on each transaction has an epoch of its own.
@@ -36,7 +36,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Takes over the transactional id: earlier producers are fenced, and what they left open is ended.
+    /// Takes over the transactional ID. Earlier producers are fenced, and their open transaction is ended.
     pub async fn begin(client: Client, transactional_id: &str, timeout_ms: i32) -> Result<Session, ClientError> {
         let of = Coordinated::Transactions(transactional_id.to_owned());
         let mut session = Session {
@@ -76,7 +76,7 @@ impl Session {
         Ok(level.is_some_and(|level| level.max_version_level >= EPOCHS_FROM))
     }
 
-    /// Announces a partition that is about to be written to.
+    /// Adds a partition to the transaction before the first write to it.
     pub async fn add_partition(&mut self, topic: &str, partition: i32) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
         let topic =
@@ -113,8 +113,7 @@ impl Session {
         Ok(())
     }
 
-    /// Asks the coordinator until it responds without a retriable error. `code` finds the error in
-    /// the response.
+    /// Sends a request to the coordinator, and retries on retriable errors. `code` extracts the response's error code.
     pub async fn ask<R: Request>(
         &mut self,
         request: &R,
@@ -125,7 +124,7 @@ impl Session {
     }
 }
 
-/// Asks a coordinator, of the transactional id or of a group.
+/// Sends a request to a transaction or group coordinator, and retries on retriable errors.
 pub(super) async fn ask<R: Request>(
     client: &Client,
     coordinator: &mut Coordinator,
