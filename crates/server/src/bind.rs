@@ -61,7 +61,7 @@ pub fn bind(listeners: &ListenerMap, listener: &Endpoint) -> Result<ListeningSoc
     bind_endpoint(fallback, listeners.is_ipv4_only)
 }
 
-/// Keeps the next start from taking this node's data for that of a release before 0.3.0.
+/// Marks the data directories, so that the next startup does not mistake them for those of a release before 0.3.0.
 pub fn remember_binding(config: &ServerConfig) {
     if !matches!(config.listeners.controller_binding, ControllerBinding::Added { .. }) {
         return;

@@ -13,20 +13,20 @@ use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
 
-/// How often files are checked for changes. Altered settings apply at once.
+/// How often files are checked for changes. Dynamic settings apply immediately.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
-/// Every use of TLS by a node.
+/// All of a node's TLS configurations, for listeners and for outgoing connections.
 #[derive(Clone, Default)]
 pub(crate) struct Certificates {
-    uses: Vec<Use>,
-    /// The controller's metadata once it has caught up. A node without a broker finds its dynamic stores there.
+    uses: Vec<TlsUsage>,
+    /// The controller's metadata, once it has caught up. A node without a broker reads its dynamic stores from it.
     pub controller_metadata: MetadataCache,
 }
 
 #[derive(Clone)]
-struct Use {
+struct TlsUsage {
     listener: String,
     settings: TlsSettings,
     side: Side,
@@ -34,32 +34,32 @@ struct Use {
 
 #[derive(Clone)]
 enum Side {
-    /// With the hosts under which others connect.
+    /// A listener, with the host names that others use to connect to it.
     Server(Arc<ServerTls>, Vec<String>),
     Client(Arc<ClientTls>),
 }
 
 impl Certificates {
-    /// Reads the files of one of this node's listeners.
+    /// Loads the TLS stores of one of this node's listeners.
     pub fn serve(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ServerTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| rejected(name, why))?;
         tls.set_current(settings.client_auth() == ClientAuth::None);
         let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
-        self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
+        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
         Ok(tls)
     }
 
-    /// Reads the files with which this node connects to that listener of others.
+    /// Loads the TLS stores with which this node connects to the named listener of other nodes.
     pub fn dial(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ClientTls>, ConfigError> {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
         let tls = Arc::new(tls.map_err(|why| rejected(name, why))?);
-        self.uses.push(Use { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
+        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
         Ok(tls)
     }
 
-    /// The user that this node's certificate names, if the listener asks for certificates.
+    /// The user in this node's own certificate, if the listener requests client certificates.
     pub fn own_user(&self, name: &str) -> Option<String> {
         self.uses.iter().find_map(|used| match &used.side {
             Side::Server(tls, _) if used.listener == name && used.settings.client_auth() != ClientAuth::None => {
@@ -78,16 +78,16 @@ impl Certificates {
         served.collect()
     }
 
-    /// Lets the node check stores before they are altered.
+    /// Returns a validator for dynamic changes to the keystores and truststores.
     pub fn stores(&self, config: &ServerConfig) -> Arc<dyn Stores> {
         Arc::new(ServedStores { config: config.clone(), uses: self.uses.clone() })
     }
 
-    /// Replaces keys and certificates when their files change, or the node's dynamic settings.
-    /// `metadata` is the broker's. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
+    /// Reloads keys and certificates when their files or the node's dynamic settings change. `metadata` is the
+    /// broker's. Returns immediately if the node has no TLS, and otherwise only when its runtime shuts down.
     ///
     /// # Errors
-    /// The first metadata replaces a truststore by one that cannot be used.
+    /// The initial metadata replaces a truststore with an unusable one.
     pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) -> Result<(), String> {
         let metadata = metadata.unwrap_or_else(|| self.controller_metadata.clone());
         let (mut applied, mut warned) = (None, None::<Instant>);
@@ -119,12 +119,12 @@ impl Certificates {
         Ok(())
     }
 
-    /// Logs the warnings of a starting node.
+    /// Logs the certificate warnings that a starting node would log.
     pub fn warn(&self) {
         self.uses.iter().for_each(|used| used.check(true));
     }
 
-    /// Why a listener's dynamic stores could not replace those of the file.
+    /// Checks that a listener's dynamic stores can replace the static ones.
     pub fn check_replacement(
         &self,
         config: &ServerConfig,
@@ -154,7 +154,7 @@ impl Certificates {
     }
 }
 
-/// Waits until a node has metadata whose altered stores differ from `applied`, and returns them.
+/// Waits for metadata whose dynamic stores differ from `applied`, and returns those stores.
 async fn next_altered(
     metadata: &MetadataCache,
     broker: BrokerId,
@@ -174,7 +174,8 @@ async fn next_altered(
     std::future::pending().await
 }
 
-/// A node reaches the quorum with the stores of its file, before it knows its dynamic stores.
+/// Returns a warning if the node could not rejoin the quorum after a restart. A node connects to the quorum with
+/// its static stores, before it knows its dynamic ones.
 pub(crate) fn restart_lockout(config: &ServerConfig, altered: &BTreeMap<String, String>) -> Option<String> {
     let (name, none) = (&config.listeners.of_controllers, BTreeMap::new());
     let with = |altered| tls_settings(&config.settings, &config.listeners, name, altered).ok();
@@ -185,9 +186,9 @@ pub(crate) fn restart_lockout(config: &ServerConfig, altered: &BTreeMap<String, 
     ))
 }
 
-impl Use {
-    /// Loads the stores of the first metadata, and lets the listener accept client certificates. It
-    /// never falls back to a truststore that was replaced.
+impl TlsUsage {
+    /// Loads the stores named in the initial metadata, and lets the listener accept client certificates. The
+    /// listener never falls back to a truststore that was replaced.
     fn activate(&self, config: &ServerConfig, altered: &BTreeMap<String, String>) -> Result<(), String> {
         let Side::Server(tls, _) = &self.side else { return Ok(()) };
         let name = &self.listener;
@@ -214,7 +215,7 @@ impl Use {
         checked.map_err(|why| rejected(&self.listener, why))
     }
 
-    /// Reloads what has changed. A new certificate is warned of even if no warning is due.
+    /// Reloads changed stores. Warnings about a new certificate are logged even if the periodic warning is not due.
     fn check(&self, is_warning_due: bool) {
         match &self.side {
             Side::Client(tls) => drop(tls.reload_if_changed(&self.settings)),
@@ -230,11 +231,11 @@ impl Use {
 
 struct ServedStores {
     config: ServerConfig,
-    uses: Vec<Use>,
+    uses: Vec<TlsUsage>,
 }
 
 impl fmt::Debug for ServedStores {
-    /// The settings have passwords.
+    /// Omits the settings, because they contain passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.uses.iter().map(|used| &used.listener)).finish()
     }
@@ -242,7 +243,7 @@ impl fmt::Debug for ServedStores {
 
 impl Stores for ServedStores {
     fn check(&self, altered: &BTreeMap<String, String>, named: &[&str]) -> Result<(), String> {
-        let is_for = |key: &str, used: &Use| listener::strip(key, &used.listener).is_some();
+        let is_for = |key: &str, used: &TlsUsage| listener::strip(key, &used.listener).is_some();
         let is_unused = |key: &str| altered.contains_key(key) && !self.uses.iter().any(|used| is_for(key, used));
         if let Some(key) = named.iter().find(|key| is_unused(key)) {
             return Err(format!("{key} cannot protect anything: this node has no such listener with TLS"));

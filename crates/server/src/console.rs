@@ -9,8 +9,7 @@ use raftsman_net::listener::ListeningSocket;
 
 use crate::node_security::NodeSecurity;
 
-/// Starts the console, if the node has one. A failure is only logged, because the node works
-/// without it.
+/// Starts the console, if the node has one. A failure is only logged, because the node works without a console.
 pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
     let started = try_start(config.console.as_ref()?, security, broker);
     started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
@@ -23,7 +22,7 @@ fn try_start(
 ) -> Result<Option<HttpThread>, String> {
     let socket = match ListeningSocket::bind(&console.host, console.port) {
         Ok(socket) => socket.with_tls(security.console.clone()),
-        // Several nodes on one machine have the same default. One console shows the whole cluster.
+        // Nodes on one machine share the default port, and one console shows the whole cluster.
         Err(_) if !console.is_given => return Ok(None),
         Err(error) => {
             return Err(format!(
@@ -44,13 +43,13 @@ fn try_start(
     HttpThread::console(socket, state, options).map(Some).map_err(|error| error.to_string())
 }
 
-/// Where a client inside this node reaches its inter-broker listener.
+/// The address at which an in-process client reaches this node's inter-broker listener.
 pub(crate) fn own_address(broker: &BrokerHandle) -> Result<String, String> {
     let state = broker.state();
     let name = &state.config.inter_broker_listener;
     let address = broker.address(name).ok_or_else(|| format!("listener {name} is not open"))?;
     let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
-    // A certificate names the advertised host.
+    // With TLS, use the advertised host, because the certificate names it.
     let advertised = state.config.listener(name).filter(|listener| listener.security.tls.is_some());
     Ok(match advertised {
         Some(listener) => join_host_port(&listener.advertised_host, listener.advertised_port),

@@ -1,4 +1,4 @@
-//! Opens and locks a node's data directories. New ones are formatted; the others have a
+//! Opens and locks a node's data directories. New directories are formatted. Existing ones have a
 //! `meta.properties`, which must name this node and the same cluster.
 
 use std::fs::{self, File};
@@ -43,7 +43,7 @@ pub enum DirectoriesError {
     )]
     Unclaimed {
         path: PathBuf,
-        /// The name of a directory with data in the directory.
+        /// The name of a subdirectory that contains data.
         found: String,
     },
     #[error(
@@ -87,10 +87,9 @@ pub enum DirectoriesError {
 }
 
 impl DirectoriesError {
-    /// Whether the directory has failed, so that a node with other directories starts without it.
-    /// All other errors are mistakes in the configuration, and the node must not start: the
-    /// directory has data of some node, and starting without it could lead to that data being given
-    /// up.
+    /// Whether the directory has failed, so that a node with other directories can start without it. All other
+    /// errors are configuration errors and must prevent startup: the directory holds some node's data, and starting
+    /// without it could cause that data to be abandoned.
     fn is_failure(&self) -> bool {
         match self {
             DirectoriesError::Unusable { .. }
@@ -114,11 +113,11 @@ pub struct Directories {
     node_id: i32,
     formatted: Vec<(PathBuf, MetaProperties)>,
     failed: Vec<PathBuf>,
-    /// Directories that this start has formatted.
+    /// Directories that were formatted during this startup.
     new: Vec<PathBuf>,
     /// Directories that the broker has not taken over. Each holds its lock until it is dropped.
     locked: Vec<LogDirectory>,
-    /// The directory of some replica, if there is one.
+    /// The directory of an arbitrary replica, if there is one.
     any_replica: Option<PathBuf>,
     /// Whether any directory is on a case-insensitive file system.
     pub(crate) is_case_insensitive: bool,
@@ -130,10 +129,9 @@ impl Directories {
         self.zero_copy.enable(open_log_files(Machine::detect()) / 4, max_memory_bytes);
     }
 
-    /// Opens every directory of `log.dirs` and, for a controller, that of the metadata log. New
-    /// ones are created and formatted, with an id from `random`. The others must all belong to this
-    /// node and to one cluster. Failed ones in `log.dirs` are logged and left out, as long as one
-    /// is left (KIP-112).
+    /// Opens every directory of `log.dirs` and, for a controller, the metadata log directory. New directories are
+    /// created and formatted with an ID from `random`. Existing ones must all belong to this node and to one
+    /// cluster. Failed directories in `log.dirs` are logged and skipped, as long as one remains (KIP-112).
     ///
     /// # Errors
     /// The error of the first directory that the node cannot start without.
@@ -201,7 +199,7 @@ impl Directories {
             return Err(DirectoriesError::Restorable { problem, command });
         }
         let found = match (found, copy) {
-            // The backup identifies the directory, which the broker opens once the file is readable.
+            // The backup copy identifies the directory, which the broker opens once the file is readable.
             (Err(error), Some(copy)) if error.is_unreadable() && copy.has_joined => Some(copy),
             (found, _) => found.map_err(unusable)?,
         };
@@ -251,7 +249,7 @@ impl Directories {
         Ok(())
     }
 
-    /// Evidence that this node was in a cluster before this start, as a text for messages.
+    /// Describes any evidence that this node belonged to a cluster before this startup.
     pub fn earlier_life(&self) -> Option<String> {
         let joined = || {
             let (path, _) = self.formatted.iter().find(|(_, properties)| properties.has_joined)?;
@@ -261,7 +259,7 @@ impl Directories {
             let (path, _) = self.formatted.iter().find(|(_, properties)| properties.handover.is_some())?;
             Some(format!("{}/meta.properties says that it was taken over from Kafka", path.display()))
         };
-        // A failed directory may have replicas, so it counts as evidence.
+        // A failed directory may hold replicas, so it is treated as evidence.
         let hidden = || Some(format!("{} cannot be read, which may hold replicas", self.failed.first()?.display()));
         let replica = self.any_replica.as_ref().map(|path| format!("{} is there", path.display()));
         replica.or_else(joined).or_else(claimed).or_else(hidden)
@@ -277,7 +275,7 @@ impl Directories {
         &self.failed
     }
 
-    /// Whether this start has formatted the directory.
+    /// Whether the directory was formatted during this startup.
     pub fn is_new(&self, path: &Path) -> bool {
         self.new.iter().any(|new| new == path)
     }
@@ -295,8 +293,7 @@ impl Directories {
         taken
     }
 
-    /// Records in `meta.properties` that this node belongs to the cluster, in each directory that
-    /// does not say so yet.
+    /// Records the cluster ID and the node's membership in each `meta.properties` that lacks them.
     pub fn complete(&mut self, cluster_id: &str) -> Result<(), DirectoriesError> {
         for (path, properties) in self.formatted.iter_mut().filter(|(_, properties)| !properties.has_joined) {
             properties.cluster_id = Some(cluster_id.to_owned());
@@ -309,14 +306,14 @@ impl Directories {
     }
 }
 
-/// A node starts without the copy, for example on a full disk.
+/// Writes the backup copy of `meta.properties`. A failure, for example on a full disk, does not prevent startup.
 fn write_copy(properties: &MetaProperties, path: &Path) {
     if let Err(error) = properties.write_copy(&RealFs::new(), path) {
         tracing::warn!("meta.properties has no backup copy: {error}");
     }
 }
 
-/// What is wrong with `meta.properties`, given the intact copy that this node wrote.
+/// Describes the corruption of `meta.properties`, if any, by comparing it with the intact backup copy.
 fn corruption(
     path: &Path,
     found: &Result<Option<MetaProperties>, DirectoryError>,
@@ -343,13 +340,12 @@ fn differ_in_one_bit(one: &str, other: &str) -> bool {
     one.len() == other.len() && one.bytes().zip(other.bytes()).map(|(a, b)| (a ^ b).count_ones()).sum::<u32>() == 1
 }
 
-/// The name of a directory with data in `path`.
+/// The name of a subdirectory of `path` that contains data.
 fn data_in<'a>(path: &Path, any_partition: Option<&'a str>) -> Option<&'a str> {
     any_partition.or(path.join(METADATA_DIRECTORY).is_dir().then_some(METADATA_DIRECTORY))
 }
 
-/// Rejects formatting a directory that has data. With a new directory id, the replicas in it would
-/// count as lost.
+/// Rejects formatting a directory that has data. With a new directory ID, its replicas would be considered lost.
 fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), DirectoriesError> {
     match data_in(path, any_partition) {
         Some(found) => Err(DirectoriesError::Unclaimed { path: path.to_owned(), found: found.to_owned() }),

@@ -1,8 +1,8 @@
 //! Returns freed memory to the kernel when the node nears its memory limit.
 //!
 //! glibc keeps freed memory in the arena of the thread that allocated it, where other threads cannot reuse it. The
-//! budgets count only live state, so each kind of state could otherwise stay at its own peak, such as deleted replicas
-//! beside the offsets that took their part of the pool.
+//! budgets cover only live state, so without trimming each kind of state could stay at its own peak. For example,
+//! deleted replicas would stay resident beside the offsets that took over their share of the pool.
 
 use std::sync::Once;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::platform::allocator::{keep_no_large_buffers, release_free_pages, resi
 const INTERVAL: Duration = Duration::from_secs(2);
 const INTERVAL_UNDER_PRESSURE: Duration = Duration::from_millis(100);
 
-/// Starts one thread for the process, if its allocator needs that.
+/// Starts the process's single trimming thread, if the allocator needs one.
 pub(crate) fn start_trimming() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {

@@ -1,5 +1,4 @@
-//! Kafka's protocol on the controllers' listener, for tools that are given
-//! `--bootstrap-controller`.
+//! Serves the Kafka protocol on the controller listener, for tools that use `--bootstrap-controller`.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -22,14 +21,14 @@ use crate::server::StartError;
 use crate::users::token_key;
 use crate::wiring::in_force;
 
-/// The longest request. A controller takes no longer one from a broker either.
+/// The same limit as for requests from brokers to a controller.
 const MAX_REQUEST_BYTES: usize = 8 << 20;
-/// The memory for all requests together.
+/// The memory budget for all queued requests.
 const MAX_QUEUED_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Starts the thread that serves Kafka's clients on the controllers' listener. It responds like a
-/// broker, but only what concerns the cluster.
+/// Starts the thread that serves Kafka clients on the controller listener. It responds like a broker, but only to
+/// cluster-level requests.
 ///
 /// # Errors
 /// A setting is out of range, or the system cannot create a thread.
@@ -120,7 +119,7 @@ fn listener(
 
 /// The controllers to send requests to, this one first.
 fn controllers(config: &ServerConfig, security: &NodeSecurity, own: SocketAddr) -> Vec<(String, u16)> {
-    // A certificate names the advertised host.
+    // With TLS, use the advertised host, because the certificate names it.
     if let Some(advertised) =
         config.listeners.controller_advertised.as_ref().filter(|_| security.to_controllers.tls().is_some())
     {
@@ -129,7 +128,7 @@ fn controllers(config: &ServerConfig, security: &NodeSecurity, own: SocketAddr) 
             .map_or_else(|| (advertised.host.clone(), advertised.port), |voter| (voter.host.clone(), voter.port));
         return std::iter::once(own).chain(config.controller_endpoints()).collect();
     }
-    // A socket on all addresses takes IPv4, while the machine may lack ::1.
+    // A wildcard socket accepts IPv4, whereas the machine may lack ::1.
     let host = if own.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { own.ip() }.to_string();
     std::iter::once((host, own.port())).chain(config.controller_endpoints()).collect()
 }

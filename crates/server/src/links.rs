@@ -1,4 +1,4 @@
-//! Symbolic links in the data directories with which a node must not start.
+//! Detects symbolic links in the data directories that must prevent startup.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,7 +20,8 @@ pub enum LinkError {
     SameReplica { one: PathBuf, other: PathBuf },
 }
 
-/// Skips directories that cannot be read: opening them reports the error.
+/// Rejects dangling links in the metadata log, and replicas that share a directory. Unreadable directories are
+/// skipped, because opening them reports the error.
 pub(crate) fn check<'a>(
     log_dirs: impl Iterator<Item = &'a Path>,
     metadata_log_dir: Option<&Path>,

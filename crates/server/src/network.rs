@@ -1,8 +1,8 @@
-//! Limits of connections and open files: from the settings, else derived from the machine.
+//! Limits on connections and open files, from the settings or else derived from the machine.
 //!
-//! Connections and log files share the limit of files that the process may open. Connections of
-//! clients and brokers get a half, a reserve for connections of brokers a sixteenth, the controller
-//! listener an eighth, and segment files an eighth. The rest is for everything else.
+//! Connections and log files share the process's file descriptor limit. Client and broker connections get half, a
+//! reserve for broker connections a sixteenth, the controller listener an eighth, and segment files an eighth. The
+//! rest is for everything else.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, ToSocketAddrs};
@@ -18,7 +18,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use crate::memory::{budgets, memory_limit};
 use crate::platform;
 
-/// The lowest number of segment files to keep open, even if the process may open only a few files.
+/// The minimum number of open segment files, even with a very low file descriptor limit.
 const MIN_OPEN_LOG_FILES: usize = 16;
 
 /// With a lower limit of open files, a combined node has too few controller connections for its own broker.
@@ -48,8 +48,7 @@ impl Machine {
     }
 }
 
-/// Raises the limit of open files to the highest that is allowed. Many systems start programs with
-/// a limit of 1024, although the program may raise it.
+/// Raises the soft limit of open files to the maximum allowed. Many systems start programs with a soft limit of 1024.
 pub(crate) fn raise_open_files() {
     let limit = getrlimit(Resource::Nofile);
     let current = platform::max_open_files(limit);
@@ -127,7 +126,7 @@ pub(crate) fn replica_fetchers(settings: &Settings, machine: Machine) -> Result<
     })
 }
 
-/// The threads that write to one log directory, unless a dynamic setting overrides their number.
+/// The number of writer threads per log directory, unless a dynamic setting overrides it.
 ///
 /// # Errors
 /// The setting is out of range.
@@ -136,8 +135,7 @@ pub(crate) fn io_threads(settings: &Settings, machine: Machine) -> Result<usize,
     Ok(given.unwrap_or(machine.cores / 2).clamp(1, node::MAX_IO_THREADS))
 }
 
-/// The limit of connections: at most half of the files that may be open, because logs and others
-/// need the rest.
+/// The connection limit. It is at most half of the file descriptor limit, because logs and other files need the rest.
 fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
     let key = node::MAX_CONNECTIONS;
     let possible = (machine.open_files / 2).max(1);
@@ -154,7 +152,7 @@ fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, Confi
     Ok(wanted.min(possible))
 }
 
-/// The limits behind `listener.name.NAME.`, by that name.
+/// The per-listener limits (`listener.name.NAME.*`), by listener name.
 fn limits_of_listeners(settings: &Settings) -> Result<HashMap<String, LimitsOfListener>, ConfigError> {
     let mut limits: HashMap<String, LimitsOfListener> = HashMap::new();
     for (key, _) in settings.keys() {
@@ -167,9 +165,9 @@ fn limits_of_listeners(settings: &Settings) -> Result<HashMap<String, LimitsOfLi
     Ok(limits)
 }
 
-/// How many segment files all logs together keep open: an eighth of the files that may be open.
-/// What connections and segments leave is for indexes and checkpoints, which are open only for a
-/// moment, for connections to other nodes, and for everything else.
+/// How many segment files all logs together keep open: an eighth of the file descriptor limit. The descriptors that
+/// connections and segments leave are for indexes and checkpoints, which are open only briefly, for connections to
+/// other nodes, and for everything else.
 pub(crate) fn open_log_files(machine: Machine) -> usize {
     (machine.open_files / 8).max(MIN_OPEN_LOG_FILES)
 }

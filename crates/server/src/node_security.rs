@@ -17,9 +17,9 @@ use raftsman_types::Principal;
 use crate::certificates::Certificates;
 use crate::logging;
 
-/// The keys, users and logins of a node, read from its files.
+/// A node's keys, users and credentials, loaded from its files.
 pub(crate) struct NodeSecurity {
-    /// This node's listeners for Kafka's protocol, by name.
+    /// This node's Kafka listeners, by name.
     pub listeners: BTreeMap<String, ListenerSecurity>,
     pub to_brokers: Security,
     pub to_controllers: Security,
@@ -32,7 +32,7 @@ pub(crate) struct NodeSecurity {
 }
 
 impl NodeSecurity {
-    /// Blocks while it reads files, and with OAUTHBEARER while it asks the provider.
+    /// Blocks while reading files and, with OAUTHBEARER, while contacting the provider.
     ///
     /// # Errors
     /// A listener's settings are incomplete, or a file cannot be used.
@@ -78,7 +78,8 @@ impl NodeSecurity {
                 }
                 own.extend(security.own_principals(config, &map.inter_broker, auth.as_ref()));
             }
-            // A controller connects to brokers only for that, and Kafka's need no settings for it.
+            // A controller connects to brokers only for the balancer, and Kafka's controllers need no inter-broker
+            // settings.
             Err(error) if !config.roles.broker => {
                 tracing::warn!("the balancer cannot request replica sizes from brokers: {error}");
             }
@@ -102,8 +103,8 @@ impl NodeSecurity {
         self.listeners.get(name).cloned().ok_or_else(unknown)
     }
 
-    /// How this node connects to the listener of that name on other nodes, and its login there. The
-    /// login is also returned if it is not used yet.
+    /// Returns how this node connects to the named listener of other nodes, and its credentials there. The
+    /// credentials are returned even while the node still connects with the previous protocol.
     fn dial(
         &mut self,
         config: &ServerConfig,

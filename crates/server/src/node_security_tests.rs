@@ -11,7 +11,7 @@ fn load(text: &str, env: &[(&str, &str)]) -> Result<(ServerConfig, Vec<Warning>)
 }
 
 #[test]
-fn an_authorizer_works_or_the_start_ends_with_the_remedy() {
+fn an_authorizer_works_or_startup_fails_with_the_remedy() {
     for (file, remedy) in [
         ("authorizer.class.name=com.example.Ranger".to_owned(), "StandardAuthorizer"),
         ("super.users=User:admin".to_owned(), "StandardAuthorizer"),

@@ -1,6 +1,5 @@
-//! Decides what a panic ends: only the work that is [contained](raftsman_net::panics), else the
-//! process. Without this, threads and tokio's tasks would die alone, and the rest of the node would
-//! go on with state that is half changed.
+//! Aborts the process on a panic, unless the panic is [contained](raftsman_net::panics). Otherwise only the
+//! panicking thread or tokio task would die, and the node would continue with partially updated state.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::panic::PanicHookInfo;
@@ -10,7 +9,7 @@ use tracing::Level;
 
 use crate::logging;
 
-/// From now on each panic is logged, and aborts the process unless it is contained.
+/// Installs a hook that logs each panic, and aborts the process unless the panic is contained.
 pub fn end_process_at_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let contained = containing();
@@ -22,7 +21,7 @@ pub fn end_process_at_panics() {
     }));
 }
 
-/// Begins with Rust's own words, which people and tests search logs for.
+/// Begins with Rust's standard panic wording, which operators and tests search logs for.
 fn describe(panic: &PanicHookInfo<'_>, contained: Option<&str>) -> String {
     let thread = std::thread::current();
     let backtrace = Backtrace::capture();

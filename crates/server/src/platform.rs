@@ -16,7 +16,7 @@ mod linux {
         memory_in(&|path| std::fs::read_to_string(path).unwrap_or_default())
     }
 
-    /// `read` returns the content of a file, or nothing if the file does not exist.
+    /// `read` returns a file's content, or an empty string if the file does not exist.
     pub(super) fn memory_in(read: &dyn Fn(&Path) -> String) -> u64 {
         let total = kib_of(&read("/proc/meminfo".as_ref()), "MemTotal:").map(|kib| kib.saturating_mul(1024));
         let (groups, mounts) = (read("/proc/self/cgroup".as_ref()), read("/proc/self/mountinfo".as_ref()));
@@ -46,7 +46,7 @@ mod linux {
             let limits = match controller {
                 // Above `memory.high`, the kernel throttles the process almost to a halt.
                 "" => [file("memory.max"), file("memory.high")],
-                // The second includes ancestors that are not mounted.
+                // In cgroup v1, `hierarchical_memory_limit` includes ancestors that are not mounted.
                 _ => {
                     let stat = file("memory.stat");
                     let inherited = stat.lines().find_map(|line| line.strip_prefix("hierarchical_memory_limit "));

@@ -25,7 +25,7 @@ pub struct ReformPlan {
     pub last: LastState,
     /// The voters that leave the quorum.
     pub removed: BTreeSet<BrokerId>,
-    /// Running controllers of another cluster, at the addresses of this one's.
+    /// Running controllers of another cluster that were found at this cluster's controller addresses.
     pub other_cluster: Vec<RunningController>,
     pub at_risk: PartitionsAtRisk,
     /// What is corrupt in the metadata directory. `last` is then the part that can still be read.
@@ -35,9 +35,9 @@ pub struct ReformPlan {
 /// The partitions whose in-sync replicas are all on the removed nodes, by name.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct PartitionsAtRisk {
-    /// Those with another replica, which may lack records.
+    /// Partitions with a remaining replica, which may lack records.
     pub behind: Vec<String>,
-    /// Those without another replica.
+    /// Partitions without a remaining replica.
     pub lost: Vec<String>,
 }
 
@@ -121,7 +121,7 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
         ));
     }
     if !dry_run {
-        // First, so that no interruption leaves a re-formed quorum without the suspension.
+        // Suspend deletion first, so that an interruption cannot leave a re-formed quorum without the suspension.
         if config.roles.broker {
             let reason = "the quorum was re-formed from one controller, which may have missed metadata changes";
             raftsman_broker::suspend_deletion(&config.log_dirs, &cluster_id, reason)?;

@@ -12,7 +12,7 @@ use raftsman_settings::{Setting, node, topic};
 
 use crate::memory::{budgets, memory_limit};
 
-/// Opens the bucket, without a request to it. `None` if the node has no broker or the feature is off.
+/// Configures object storage without contacting it. Returns `None` if the node has no broker or the feature is off.
 ///
 /// # Errors
 /// A setting is missing, or two contradict each other.
@@ -66,8 +66,8 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     }))
 }
 
-/// The settings of the node's file for its controller, which allows tiered topics only if the node's
-/// own broker could serve them.
+/// The static settings for the node's controller, which allows tiered topics only if the node's own broker could
+/// serve them.
 pub(crate) fn file_for_controller(config: &ServerConfig) -> StaticSettings {
     let mut file = config.settings.given();
     if config.roles.broker && names_no_bucket(config) {
@@ -80,8 +80,8 @@ fn names_no_bucket(config: &ServerConfig) -> bool {
     matches!(BucketConfig::url_in(&|name| config.settings.as_written(name).map(str::to_owned)), Ok(None))
 }
 
-/// Returns only if the broker has no bucket and its metadata has a tiered topic, whose older records
-/// it could not serve.
+/// Returns an error message if the broker has no object storage but its metadata has a tiered topic, whose older
+/// records it could not serve. Otherwise it never returns.
 pub(crate) async fn lacks_bucket(broker: &BrokerHandle) -> String {
     let state = broker.state();
     // The cached image is empty until the metadata has this broker's registration.

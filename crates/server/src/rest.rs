@@ -1,5 +1,5 @@
-//! Starts the listeners of the schema registry and of the REST proxy. A failure is only logged,
-//! because the node works without them and other brokers serve the same.
+//! Starts the listeners of the schema registry and the REST proxy. A failure is only logged, because the node works
+//! without them and other brokers serve the same APIs.
 
 use std::io;
 
@@ -38,12 +38,12 @@ fn start(
     RestListener { host, port, .. }: &RestListener,
     serve: impl FnOnce(ListeningSocket) -> io::Result<HttpThread>,
 ) -> Option<HttpThread> {
-    let complain = |error| {
+    let log_failure = |error| {
         tracing::error!(
             "this node serves no {what}: {key} {} cannot be opened: {error}; choose a free port and an address of this \
              machine, and restart the node",
             join_host_port(host, *port)
         );
     };
-    ListeningSocket::bind(host, *port).and_then(serve).map_err(complain).ok()
+    ListeningSocket::bind(host, *port).and_then(serve).map_err(log_failure).ok()
 }

@@ -20,7 +20,7 @@ pub(crate) async fn follow(broker: &BrokerHandle, started: &Settings) {
         let altered = altered(&images.borrow_and_update(), node_id);
         if altered != applied {
             let changes = altered.iter().flatten().map(|(key, value)| (&**key, &**value));
-            // An earlier release accepted these.
+            // An earlier release accepted settings that promise unsupported protection.
             for (key, value) in changes.clone() {
                 if let Some(MissingProtection { consequence, .. }) = MissingProtection::promised_by(key, value) {
                     tracing::error!("{key} is set and protects nothing: {consequence}; delete it with kafka-configs");
@@ -35,20 +35,20 @@ pub(crate) async fn follow(broker: &BrokerHandle, started: &Settings) {
     }
 }
 
-/// The settings of all brokers, then those of this one, which override them.
+/// The cluster-wide dynamic settings, followed by this broker's, which take precedence.
 fn altered(image: &MetadataImage, node_id: BrokerId) -> [Altered; 2] {
     let of = |resource| image.configs.get(&resource).map(|settings| (**settings).clone()).unwrap_or_default();
     [of(ConfigResource::cluster()), of(ConfigResource::broker(node_id))]
 }
 
-/// The values were checked when they were altered. What can still go wrong depends on this machine, like a host name that
-/// it does not know; the settings before then stay in force.
+/// The values were validated when they were altered, but can still fail on this machine, for example if a host name
+/// does not resolve. The previous settings then stay in effect.
 async fn apply(broker: &BrokerHandle, settings: Settings) {
     let cleaner = cleaner(&settings).map_err(|error| error.to_string());
-    // Host names are looked up, which may take long. A stop does not wait for that thread.
+    // Resolving host names may be slow, so use a thread that shutdown does not wait for.
     let (done, looked_up) = oneshot::channel();
     std::thread::spawn(move || {
-        // Nobody may wait any more.
+        // The receiver may have been dropped.
         let _ = done.send(network(&settings, Machine::detect()).map_err(|error| error.to_string()));
     });
     let network = looked_up.await.unwrap_or_else(|_| Err("the thread for it ended".to_owned()));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_config::join_host_port;
 use raftsman_net::{Security, connect};
 
-/// Longer than a connection takes in any network that a node should be in.
+/// Longer than connecting takes in any network that is suitable for a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The address that clients of a listener are told to connect to.

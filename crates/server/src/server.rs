@@ -43,7 +43,6 @@ pub enum StartError {
     System(#[from] std::io::Error),
 }
 
-/// Starts nodes.
 pub struct Server;
 
 /// A running node. Dropping the handle stops the node without moving its leaderships first.
@@ -56,8 +55,8 @@ pub struct ServerHandle {
 }
 
 impl Server {
-    /// Starts a node: binds its listeners unless `bound` has them, prepares its directories, and
-    /// starts its controller and broker. The node then forms or joins its cluster by itself, see
+    /// Starts a node: binds its listeners unless `bound` provides them, prepares its directories, and starts its
+    /// controller and broker. The node then forms or joins its cluster automatically. See
     /// [`ServerHandle::wait_ready`].
     ///
     /// Blocks while logs are recovered, and on Kafka's directories until all nodes have agreed on the
@@ -72,7 +71,7 @@ impl Server {
         check_open_files(config.roles.broker && config.roles.controller)?;
         // `check_settings` repeats each step below that can reject a setting.
         let remote = remote_config(&config)?;
-        // Before the ports, so that a Kafka that still runs is named as the cause.
+        // This precedes binding, so that a running Kafka is reported as the cause instead of a port in use.
         let from_kafka = FromKafka::find(&config)?;
         let mut sockets = match bound {
             Some(bound) => bound,
@@ -207,7 +206,7 @@ fn advertised_addresses(config: &ServerConfig, addresses: &[(String, SocketAddr)
         .collect()
 }
 
-/// Says where the node listens, what it advertises and where its data is. A wrong advertised
+/// The startup log line: where the node listens, what it advertises and where its data is. A wrong advertised
 /// address is the most common problem of new users.
 fn start_line(
     config: &ServerConfig,

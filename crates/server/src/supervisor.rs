@@ -34,8 +34,8 @@ pub(crate) struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts the thread. It ends after a failure, or when `stopped` receives a message, which says
-    /// whether leaderships are moved to other brokers first.
+    /// Starts the supervisor thread. It exits after a failure, or when `stopped` receives a message. That message
+    /// says whether to move leaderships to other brokers first.
     pub fn start(mut self, stopped: oneshot::Receiver<bool>) -> std::io::Result<JoinHandle<()>> {
         let runtime = current_thread().max_blocking_threads(4).build()?;
         std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
@@ -72,7 +72,7 @@ impl Supervisor {
         }
     }
 
-    /// Waits until the node fails. It is then stopped, so that other nodes take over at once.
+    /// Waits until the node fails. The caller then stops the node, so that other nodes take over immediately.
     async fn watch(&mut self) {
         let Supervisor {
             controller, broker, directories, config, security, advertised, status, last_backup_ms, ..
@@ -92,7 +92,7 @@ impl Supervisor {
 
     async fn stop(self, controlled: bool) {
         let Supervisor { controller, broker, http, .. } = self;
-        // They read through the broker.
+        // The HTTP listeners stop first, because they read through the broker.
         drop(http);
         // The broker stops first, because this controller may be the one that moves its
         // leaderships.
@@ -112,11 +112,12 @@ impl Supervisor {
     }
 }
 
-/// Gives up on a hung metadata disk, which already has everything that the controller has acknowledged.
+/// Stops the controller with a timeout, in case the metadata disk hangs. Everything that the controller has
+/// acknowledged is already on that disk.
 async fn stop_controller(controller: ControllerHandle) {
     const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
     let (stopped, has_stopped) = oneshot::channel();
-    // The runtime would wait for a blocking task when it is dropped.
+    // Use a plain thread, because dropping the runtime would wait for a blocking task.
     let thread = std::thread::Builder::new().name("controller-stop".to_owned()).spawn(move || {
         controller.shutdown();
         stopped.send(())
@@ -203,7 +204,7 @@ async fn apply_altered_settings(broker: Option<&BrokerHandle>, settings: &Settin
     std::future::pending().await
 }
 
-/// Never returns: a backup that fails is tried again.
+/// Never returns, because a failed backup is retried.
 async fn back_up(broker: Option<&BrokerHandle>, last_ms: &AtomicI64) -> String {
     if let Some(broker) = broker {
         backup::upload::back_up(broker, last_ms).await;

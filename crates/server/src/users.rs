@@ -1,4 +1,4 @@
-//! A new cluster's initial users, and the key of delegation tokens.
+//! A new cluster's initial users, and the secret key for delegation tokens.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -15,8 +15,8 @@ use crate::directories::write_format_file;
 /// The file in `metadata.log.dir` with the users of `kafka-storage format --add-scram`.
 const INITIAL_USERS_FILE: &str = "first-users";
 
-/// Keeps users for the cluster's formation, in a file that only its owner can read. They replace
-/// those of an earlier call. Returns the file's path.
+/// Stores the users for the cluster's formation in a file that only its owner can read, replacing those of an
+/// earlier call. Returns the file's path.
 ///
 /// # Errors
 /// The directory or the file cannot be written.
@@ -25,7 +25,7 @@ pub fn store_initial_users(metadata_log_dir: &Path, users: &[InitialUser]) -> io
     write_format_file(metadata_log_dir, INITIAL_USERS_FILE, 0o600, &lines)
 }
 
-/// The users of that file, and those of `initial.scram.users`, which win.
+/// The users from `INITIAL_USERS_FILE` and from `initial.scram.users`, which takes precedence.
 pub(crate) fn initial_users(config: &ServerConfig) -> Result<ScramUsers, ConfigError> {
     let (settings, path) = (&config.settings, config.metadata_log_dir.join(INITIAL_USERS_FILE));
     let parse = |text: &str| InitialUser::parse_all(text, &mut rand::rng());

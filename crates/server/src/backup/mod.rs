@@ -1,5 +1,5 @@
-//! Backups of the metadata. Leaders copy their records to object storage; a snapshot of the
-//! metadata names those copies, and so is the backup. `raftsman restore` reads it.
+//! Metadata backups. Leaders copy their records to object storage, and a metadata snapshot refers to those copies,
+//! which makes the snapshot the backup. `raftsman restore` reads it.
 
 mod schedule;
 mod snapshot;

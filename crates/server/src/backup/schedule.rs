@@ -5,29 +5,30 @@ use std::collections::BTreeMap;
 use raftsman_tiering::SnapshotName;
 use raftsman_types::{CollectMap, WallTime};
 
-/// Leaders begin to copy at each multiple of the interval, and the metadata does not say when all
-/// are done. So the metadata is looked at after these parts of the interval.
-const PARTS: [i64; 3] = [16, 4, 2];
+/// The metadata is checked at these fractions of the interval, given as divisors. Leaders start copying at each
+/// multiple of the interval, and the metadata does not show when all of them have finished.
+const INTERVAL_DIVISORS: [i64; 3] = [16, 4, 2];
 
 /// The next time after `now` at which a snapshot may be taken.
-pub(super) fn next_look(now: WallTime, interval_ms: i64) -> WallTime {
+pub(super) fn next_check(now: WallTime, interval_ms: i64) -> WallTime {
     let begin = now.0 - now.0.rem_euclid(interval_ms);
-    let in_this = PARTS.into_iter().map(|part| begin.saturating_add(interval_ms / part)).find(|time| *time > now.0);
-    WallTime(in_this.unwrap_or(begin.saturating_add(interval_ms).saturating_add(interval_ms / PARTS[0])))
+    let in_this =
+        INTERVAL_DIVISORS.into_iter().map(|part| begin.saturating_add(interval_ms / part)).find(|time| *time > now.0);
+    WallTime(in_this.unwrap_or(begin.saturating_add(interval_ms).saturating_add(interval_ms / INTERVAL_DIVISORS[0])))
 }
 
-/// Each interval gets a snapshot, and more of them while the metadata changes.
+/// Each interval gets one snapshot, and further ones if the metadata has changed.
 pub(super) fn is_due(last: Option<SnapshotName>, next: SnapshotName, interval_ms: i64) -> bool {
     let interval_of = |name: SnapshotName| name.taken_at.0.div_euclid(interval_ms);
     last.is_none_or(|last| interval_of(last) != interval_of(next) || last.version != next.version)
 }
 
-/// The newest snapshots of a generation never expire.
+/// The number of newest snapshots in a generation that never expire.
 const KEPT_SNAPSHOTS: usize = 3;
 
-/// The ages of the listed snapshots. Only the first listing uses the wall clock, so that a later
-/// jump of the clock neither expires snapshots nor preserves them. In the first listing, a pause in
-/// the backups counts as two intervals at most, because an outage looks the same as a wrong clock.
+/// The ages of the listed snapshots. Only the first listing uses the wall clock, so that a later clock jump neither
+/// expires nor preserves snapshots. In the first listing, a gap between backups adds at most two intervals, because
+/// an outage looks the same as a wrong clock.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotAges {
     ages_ms: Option<BTreeMap<SnapshotName, i64>>,
@@ -69,8 +70,8 @@ mod tests {
 
     #[test]
     fn snapshots_follow_the_beginning_of_each_interval() {
-        let looks = [1600, 1700, 2000, 2399, 2400].map(|now| next_look(WallTime(now), 1600).0);
-        assert_eq!(looks, [1700, 2000, 2400, 2400, 3300]);
+        let checks = [1600, 1700, 2000, 2399, 2400].map(|now| next_check(WallTime(now), 1600).0);
+        assert_eq!(checks, [1700, 2000, 2400, 2400, 3300]);
         let last = Some(name(1700, 5));
         assert_eq!(
             [name(2000, 5), name(2000, 6), name(3300, 5)].map(|next| is_due(last, next, 1600)),

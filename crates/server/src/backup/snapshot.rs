@@ -1,5 +1,5 @@
-//! A snapshot consists of four bytes that name the format, a CRC-32C of the rest, and a `Batch` of
-//! `proto/metadata.proto`. [`SnapshotName`] has its key.
+//! The snapshot format: a four-byte magic number, a CRC-32C of the rest, and a `Batch` of `proto/metadata.proto`.
+//! [`SnapshotName`] provides the object key.
 
 use std::sync::Arc;
 
@@ -18,15 +18,15 @@ const FORMAT: [u8; 4] = *b"RSB1";
 /// A cluster's metadata without its secrets.
 #[derive(Debug)]
 pub struct Snapshot {
-    /// Users have their names, but no keys.
+    /// SCRAM users keep their names, but their keys are zeroed.
     pub image: MetadataImage,
-    /// The defaults for topics in the file of the broker that took the snapshot.
+    /// The topic defaults from the static configuration of the broker that took the snapshot.
     pub topic_defaults: StaticSettings,
 }
 
 impl Snapshot {
     /// # Errors
-    /// The bucket's, or `Corrupt`.
+    /// An object storage error, or `Corrupt` if the snapshot cannot be decoded.
     pub async fn load(bucket: &dyn Bucket, cluster_id: &str, name: SnapshotName) -> Result<Snapshot, BucketError> {
         let key = name.key(cluster_id);
         let bytes = bucket.get(&key, None).await?;
@@ -34,7 +34,7 @@ impl Snapshot {
     }
 }
 
-/// The defaults of the file are stored as the settings of a broker that cannot exist.
+/// The resource that stores the static topic defaults: a broker ID that cannot exist.
 fn file_resource() -> ConfigResource {
     ConfigResource::broker(BrokerId::NONE)
 }
@@ -61,14 +61,14 @@ fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
         | MetadataRecord::SetLink { .. }
         | MetadataRecord::SetMirror { .. }
         | MetadataRecord::SetDeletedMirror { .. } => None,
-        // A setting that is unknown may be a plugin's password.
+        // An unknown setting may be a plugin's password.
         MetadataRecord::SetConfig { resource, key, .. }
             if resource.resource_type == ConfigResourceType::Broker
                 && ConfigKey::of_node_or_listener(&key).is_none_or(ConfigKey::is_sensitive) =>
         {
             None
         }
-        // The keys would allow guessing the password, and no request can put them back.
+        // The keys would allow guessing the password, and no request can restore them.
         MetadataRecord::SetScramCredential { user, mechanism, credential: Some(keys) } => {
             let [salt, stored_key, server_key] =
                 [&keys.salt, &keys.stored_key, &keys.server_key].map(|key| vec![0; key.len()]);

@@ -25,8 +25,8 @@ struct Uploader<'a> {
     last: Option<SnapshotName>,
 }
 
-/// Takes and expires snapshots. On the live broker with the lowest id, `last_ms` has the time of its
-/// last snapshot, or that at which it took over; on the others it is 0.
+/// Takes and expires snapshots. On the live broker with the lowest ID, `last_ms` holds the time of its last
+/// snapshot, or the time at which it took over. On the other brokers it is 0.
 pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     let Some(remote) = &broker.state().config.remote else { return };
     let Some(interval_ms) = remote.backup_interval.map(millis) else { return warn_of_backups(broker, remote).await };
@@ -36,9 +36,9 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     let mut is_failing = false;
     loop {
         let began = now();
-        // A copy of this cluster gets another delay, and so other names for its snapshots.
+        // A clone of this cluster gets a different delay, and so different snapshot names.
         let delay = u64::from(remote.writer_id) % (interval_ms.unsigned_abs() / 32).clamp(1, 5000);
-        let pause = schedule::next_look(began, interval_ms).0.abs_diff(began.0) + delay;
+        let pause = schedule::next_check(began, interval_ms).0.abs_diff(began.0) + delay;
         tokio::time::sleep(Duration::from_millis(pause)).await;
         let (image, health) = (broker.state().metadata.load(), broker.health());
         let rank = image.brokers.keys().filter(|id| image.is_active(**id)).position(|id| *id == health.node_id);
@@ -47,7 +47,7 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
         } else if last_ms.load(Ordering::Relaxed) == 0 {
             last_ms.store(now().0, Ordering::Relaxed);
         }
-        // An image without this process's registration is from before its start.
+        // An image without this process's registration predates the process's start.
         let own = image.brokers.get(&health.node_id).filter(|own| own.broker_epoch == health.broker_epoch);
         let (Some(rank), Some(own), true) = (rank, own, health.in_contact) else { continue };
         let before = uploader.last;
@@ -85,7 +85,7 @@ impl Uploader<'_> {
         let names = SnapshotName::list(bucket, cluster_id).await?;
         let elapsed_ms = millis(std::mem::replace(&mut self.listed_at, Instant::now()).elapsed());
         self.ages.update(&names, taken_at, elapsed_ms, self.interval_ms);
-        // Other brokers step in one after the other when snapshots stop appearing.
+        // The other brokers take over in rank order when snapshots stop appearing.
         let idle_ms = self.ages.youngest_ms().unwrap_or(i64::MAX).min(millis(self.started_at.elapsed()));
         if rank > 0 && idle_ms / self.interval_ms <= rank as i64 {
             return Ok(());
@@ -104,7 +104,7 @@ impl Uploader<'_> {
         }
         let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
         let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
-        // Deleting comes right before the upload, so that no copier takes the space that it frees in a full bucket.
+        // Delete immediately before the upload, so that no copier takes the freed space if object storage is full.
         let delay_ms = if deletion.may_delete_objects() { millis(self.remote.delete_delay) } else { i64::MAX };
         let expired = self.ages.expired(generation, delay_ms);
         let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;

@@ -1,5 +1,5 @@
-//! Turns an event into exactly one line, as text or JSON. Events quote what clients have sent, so
-//! everything that could end a line or steer a terminal is escaped here, for all of them.
+//! Formats an event as exactly one line of text or JSON. Events quote client input, so every character that could
+//! end a line or control a terminal is escaped here, for all events.
 
 use std::fmt::{self, Debug, Write};
 use std::str::FromStr;
@@ -12,7 +12,7 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// How the lines of the log are written.
+/// The format of log lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LogFormat {
     #[default]
@@ -40,16 +40,16 @@ pub(super) struct Formatter {
     pub is_terminal: bool,
 }
 
-/// What an event says.
+/// An event's message and fields.
 #[derive(Default)]
 pub(super) struct Content {
     message: String,
-    /// Each with its name, its value in text and its value in JSON.
+    /// Each field's name, text value and JSON value.
     fields: Vec<(&'static str, String, Value)>,
 }
 
 impl Formatter {
-    /// The line with its end.
+    /// Formats one line, including the trailing newline.
     pub(super) fn line(self, level: Level, logger: &str, content: Content) -> String {
         let mut time = String::new();
         // Writing to a string cannot fail.
@@ -73,7 +73,7 @@ impl Formatter {
     }
 }
 
-/// Escapes control characters, Unicode's line ends and changes of direction, in JSON's notation.
+/// Escapes control characters, Unicode line separators and bidirectional controls, in JSON notation.
 pub(super) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {

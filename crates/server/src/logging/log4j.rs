@@ -20,14 +20,14 @@ pub(super) fn filter(level: &str) -> Option<&'static str> {
 pub(super) fn set_levels<'a>(list: &'a str, loggers: &dyn Loggers) -> Vec<&'a str> {
     let set = |entry: &str| {
         let (name, level) = entry.split_once('=')?;
-        // Single loggers cannot be switched off, but errors are rare.
+        // Individual loggers cannot be turned off, so use ERROR, which is rare.
         let level = LogLevel::parse(&filter(level)?.replace("off", "error").to_ascii_uppercase())?;
         loggers.alter(&[(name.trim(), Some(level))]).ok()
     };
     unquoted(list).split(',').map(str::trim).filter(|entry| !entry.is_empty() && set(entry).is_none()).collect()
 }
 
-/// Quotes that a shell would take away reach a node from compose files.
+/// Removes the quotes that Compose files pass on and a shell would strip.
 fn unquoted(text: &str) -> &str {
     text.trim().trim_matches(['"', '\''])
 }

@@ -9,7 +9,7 @@ use super::directives;
 /// The name of the logger that all others inherit from.
 const ROOT: &str = "root";
 
-/// Kafka's names of loggers that have a counterpart here, with the modules they stand for.
+/// Kafka's logger names that have a counterpart here, each with its Rust modules.
 const LOGGERS: &[(&str, &[&str])] = &[
     (ROOT, &[]),
     ("kafka", &["raftsman"]),
@@ -29,8 +29,7 @@ const LOGGERS: &[(&str, &[&str])] = &[
 
 type Reload = Box<dyn Fn(EnvFilter) -> Result<(), String> + Send + Sync>;
 
-/// The log levels of this process. Clients can read and change them (KIP-412); a restart returns to
-/// those that the node was started with.
+/// The log levels of this process. Clients can read and change them (KIP-412). A restart restores the startup levels.
 pub(super) struct ProcessLoggers {
     /// The filter that the node was started with.
     started: String,
@@ -43,9 +42,8 @@ impl ProcessLoggers {
         ProcessLoggers { started: started.to_owned(), altered: Mutex::default(), reload }
     }
 
-    /// The level that the node was started with. A filter may name only single modules; others log
-    /// errors then.
-    fn started_level(&self) -> LogLevel {
+    /// The default level at startup. It is ERROR if the filter names only individual modules.
+    fn startup_level(&self) -> LogLevel {
         let general = self.started.split(',').filter(|directive| !directive.contains('='));
         general.filter_map(|level| LogLevel::parse(level.trim())).next_back().unwrap_or(LogLevel::Error)
     }
@@ -54,7 +52,7 @@ impl ProcessLoggers {
 impl Loggers for ProcessLoggers {
     fn levels(&self) -> Vec<(&'static str, LogLevel)> {
         let altered = self.altered.lock();
-        LOGGERS.iter().map(|(name, _)| (*name, level_of(name, &altered).unwrap_or(self.started_level()))).collect()
+        LOGGERS.iter().map(|(name, _)| (*name, level_of(name, &altered).unwrap_or(self.startup_level()))).collect()
     }
 
     fn alter(&self, changes: &[(&str, Option<LogLevel>)]) -> Result<(), NoSuchLogger> {
@@ -87,7 +85,7 @@ impl std::fmt::Debug for ProcessLoggers {
     }
 }
 
-/// The level of the logger itself, or of the nearest one above it that was altered.
+/// The altered level of the logger or, failing that, of its nearest altered ancestor.
 fn level_of(name: &str, altered: &BTreeMap<&'static str, LogLevel>) -> Option<LogLevel> {
     let mut at = Some(name);
     while let Some(name) = at {
@@ -99,8 +97,7 @@ fn level_of(name: &str, altered: &BTreeMap<&'static str, LogLevel>) -> Option<Lo
     altered.get(ROOT).copied()
 }
 
-/// The filter with the altered levels. Of two directives that fit, the one for the longer path
-/// counts.
+/// Builds the filter with the altered levels. Of two matching directives, the longer path takes precedence.
 fn filter(started: &str, altered: &BTreeMap<&'static str, LogLevel>) -> String {
     let base = altered.get(ROOT).map_or_else(|| directives(started), |level| directives(level.directive()));
     let named = LOGGERS.iter().filter_map(|(name, modules)| Some((altered.get(name)?, modules)));
@@ -141,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_filter_without_a_general_level_logs_errors() {
-        let of = |started| ProcessLoggers::new(started, Box::new(|_| Ok(()))).started_level();
+        let of = |started| ProcessLoggers::new(started, Box::new(|_| Ok(()))).startup_level();
         assert_eq!([of("raftsman_broker=debug"), of("raftsman_log=info,warn")], [LogLevel::Error, LogLevel::Warn]);
     }
 }

@@ -23,16 +23,15 @@ static LOGGERS: OnceLock<Arc<ProcessLoggers>> = OnceLock::new();
 
 static FORMATTER: OnceLock<Formatter> = OnceLock::new();
 
-/// Chooses the format where the command line does not.
+/// Selects the format if the command line does not.
 const FORMAT_VARIABLE: &str = "RAFTSMAN_LOG_FORMAT";
 
-/// Libraries that log too much at the level asked for. `openraft` is quietened further in
-/// [`directives`]: it logs every failed attempt to reach a peer, while our own code logs once that
-/// the peer is gone.
+/// Libraries that log too much at the requested level. [`directives`] restricts `openraft` further, because it logs
+/// every failed attempt to reach a peer, whereas our own code logs an unreachable peer once.
 const VERBOSE: [&str; 5] = ["sled", "h2", "hyper", "tower", "tonic"];
 
-/// Starts the log of a node. `level` and `format` are from the command line. Without that level and
-/// without `RUST_LOG`, the variables of Kafka's images count.
+/// Starts a node's logging. `level` and `format` come from the command line. If neither `level` nor `RUST_LOG` is
+/// set, the log4j variables of Kafka's container images apply.
 pub fn start_for_node(level: Option<&str>, format: Option<LogFormat>) {
     let of_variable = variable(FORMAT_VARIABLE).map(|text| text.parse());
     let format = format.or(of_variable.and_then(Result::ok)).unwrap_or_default();
@@ -60,13 +59,13 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// Writes a line whatever the filter says, also before logging has started.
+/// Writes a line regardless of the filter, even before logging has started.
 pub fn always(level: Level, message: &str) {
     let formatter = FORMATTER.get().copied().unwrap_or_default();
     write(&formatter.line(level, module_path!(), Content::of(message)));
 }
 
-/// Writes why the node ends, in one line. As text it has no time, like the errors of all commands.
+/// Writes why the node exits, in one line. In text format the line has no timestamp, like the errors of all commands.
 pub fn last_words(message: &str) {
     let message = message.replace('\n', " ");
     match FORMATTER.get() {
@@ -93,8 +92,8 @@ pub fn start(level: Option<&str>, default: &str) {
     });
     let filter = without_ping_responses(EnvFilter::new(directives(wanted)));
     let subscriber = tracing_subscriber::fmt()
-        // It would report them with `eprintln!`, which panics if the log's disk is full or its
-        // reader is gone.
+        // The subscriber would report internal errors with `eprintln!`, which panics if the log's disk is full or
+        // its reader is gone.
         .log_internal_errors(false)
         .event_format(*formatter)
         .with_env_filter(filter)
@@ -109,7 +108,7 @@ pub fn start(level: Option<&str>, default: &str) {
     }
 }
 
-/// `h2` would warn of each response to a ping, because `raftsman_net` writes the pings itself.
+/// Silences `h2`'s warning about each ping response, which occurs because `raftsman_net` writes the pings itself.
 fn without_ping_responses(filter: EnvFilter) -> EnvFilter {
     filter.add_directive("h2::proto::ping_pong=off".parse().expect("the directive is valid"))
 }
@@ -142,8 +141,8 @@ pub(crate) fn loggers() -> Arc<dyn Loggers> {
     }
 }
 
-/// The filter for a level that the user asked for, with lower levels for verbose libraries.
-/// `trace`, and a filter with targets, are used as they are.
+/// Builds the filter for the requested level, with lower levels for verbose libraries. `trace` and filters with
+/// targets are used unchanged.
 fn directives(wanted: &str) -> String {
     let (openraft, others) = match wanted.to_ascii_lowercase().as_str() {
         "off" | "error" | "warn" | "info" => ("off", "warn"),

@@ -8,13 +8,13 @@ use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, Denial};
 use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
-/// Within this time, a denial that repeats is logged once.
+/// A repeated denial is logged once per period.
 const PERIOD: Duration = Duration::from_secs(60);
 const LINES_PER_PERIOD: u32 = 1000;
 /// Keeps one principal from hiding the denials of the others.
 const LINES_PER_PRINCIPAL: u32 = 100;
 
-/// The authorizer with these settings, which logs its denials.
+/// Creates an authorizer that logs its denials.
 pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
     let Some(settings) = settings else { return Authorizer::NONE };
     let limiter = Mutex::new(LogLimiter::new(LINES_PER_PERIOD, PERIOD));

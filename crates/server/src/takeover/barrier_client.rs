@@ -25,10 +25,10 @@ use super::{TakeoverError, wire};
 use crate::node_security::NodeSecurity;
 
 const INTERVAL: Duration = Duration::from_millis(100);
-/// Kafka may still listen at the address, and logs each attempt.
+/// Longer, because Kafka may still listen at the address and logs each attempt.
 const INTERVAL_AFTER_ERROR: Duration = Duration::from_millis(400);
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
-/// How long a controller that ends goes on responding, so that all nodes hear its last verdict.
+/// How long an exiting controller keeps responding, so that all nodes receive its last verdict.
 const LINGER: Duration = Duration::from_secs(1);
 
 /// A verdict that a node has to act on.
@@ -36,18 +36,18 @@ pub(super) enum Instruction {
     Claim,
     Store(KafkaSnapshot),
     Finish,
-    /// The controller at this address runs in a cluster.
+    /// The controller at this address is already running in a cluster.
     Join(String, Running),
 }
 
 struct Reply {
     address: String,
-    /// The stage of the report that it responds to.
+    /// The stage of the report that this reply responds to.
     stage: Stage,
     verdict: Result<Verdict, String>,
 }
 
-/// Dropping it closes its connections and its handle of the listener.
+/// Dropping the client closes its connections and its handle to the listener.
 pub(super) struct BarrierClient {
     runtime: Runtime,
     report: watch::Sender<Report>,
@@ -57,8 +57,8 @@ pub(super) struct BarrierClient {
 }
 
 impl BarrierClient {
-    /// Reports to the controllers of the settings and to `further` ones. A controller also serves the barrier,
-    /// and its listener.
+    /// Starts reporting to the configured controllers and to the `further` ones. A controller also serves the
+    /// barrier on its listener.
     pub fn begin(
         config: &ServerConfig,
         security: &NodeSecurity,
@@ -94,10 +94,10 @@ impl BarrierClient {
         self.report.send_modify(change);
     }
 
-    /// Waits for the next instruction. `None` if there was none within the timeout.
+    /// Waits for the next instruction. Returns `None` if none arrives within `max_wait`.
     ///
     /// # Errors
-    /// A controller says that something stands in the way.
+    /// A controller reports an obstacle.
     pub fn next(&mut self, max_wait: Option<Duration>) -> Result<Option<Instruction>, TakeoverError> {
         let deadline = max_wait.map(|max_wait| Instant::now() + max_wait);
         loop {
@@ -175,7 +175,7 @@ fn state_of(stage: Stage) -> &'static str {
     }
 }
 
-/// Asks the controller at an address. Connects when it is first used.
+/// Returns a function that sends a report to the controller at `address`. It connects on first use.
 fn remote(
     address: &str,
     security: &Security,
@@ -205,12 +205,12 @@ async fn repeat<F: Future<Output = Result<Verdict, String>>>(
         let report = reports.borrow_and_update().clone();
         let (stage, verdict) = (report.stage, ask(report).await);
         let pause = if verdict.is_ok() { INTERVAL } else { INTERVAL_AFTER_ERROR };
-        // A node that is busy goes on reporting. Verdicts repeat, so it misses nothing.
+        // A busy node keeps reporting and drops the reply. Verdicts repeat, so it misses nothing.
         if let Ok(Err(_)) = timeout(INTERVAL, responses.send(Reply { address: address.clone(), stage, verdict })).await
         {
             return;
         }
-        // A changed report is sent at once.
+        // A changed report is sent immediately.
         let _ = timeout(pause, reports.changed()).await;
     }
 }

@@ -28,9 +28,9 @@ use crate::node_security::NodeSecurity;
 pub(super) struct BarrierService {
     barrier: Mutex<Barrier>,
     began: Instant,
-    /// Has the ACLs and users that callers are checked against.
+    /// Provides the ACLs and users that callers are checked against.
     image: Arc<MetadataImage>,
-    /// What the nodes store on the way back.
+    /// The metadata that the nodes store in a rollback.
     export: Option<Export>,
 }
 
@@ -60,8 +60,8 @@ impl BarrierService {
         }
     }
 
-    /// Serves the controllers' listener, with its TLS, logins and ACLs, on the current runtime. The
-    /// caller stops the returned threads.
+    /// Serves the controller listener, with its TLS, authentication and ACLs, on the current runtime. The caller
+    /// must stop the returned threads.
     pub fn serve(
         self: Arc<BarrierService>,
         config: &ServerConfig,

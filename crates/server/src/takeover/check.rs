@@ -1,5 +1,5 @@
-//! `raftsman takeover --check`: says what a takeover would do to this node. It only reads, and takes
-//! no lock, so Kafka may be running.
+//! `raftsman takeover --check`: reports what a takeover would do to this node. The check only reads and takes no
+//! lock, so Kafka may be running.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
@@ -22,23 +22,22 @@ use super::{TakeoverError, kafka_log, listeners, node, warnings};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 
-const COORDINATORS_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
-/// A running Kafka appends, and deletes old files, while they are read.
+const COORDINATOR_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
+/// Reads are retried, because a running Kafka appends to its files and deletes old ones.
 const READ_ATTEMPTS: usize = 3;
 
-/// The text for the operator.
+/// The result of the check, which is displayed to the operator.
 #[derive(Debug, Default)]
 pub struct CheckReport {
     summary: Vec<String>,
-    comes_along: Vec<String>,
+    migrated: Vec<String>,
     defaults: Vec<String>,
     trials: Vec<String>,
     warnings: Vec<String>,
     findings: Findings,
 }
 
-/// `loaded` is the result of reading the node's settings. What the node would reject there stands in
-/// the way, too.
+/// `loaded` is the result of reading the node's settings. Settings that the node would reject are obstacles too.
 pub fn check(loaded: Result<(ServerConfig, Vec<Warning>), impl fmt::Display>) -> CheckReport {
     let mut report = CheckReport::default();
     report.warnings = warnings::logged_by(|| {
@@ -51,7 +50,7 @@ pub fn check(loaded: Result<(ServerConfig, Vec<Warning>), impl fmt::Display>) ->
     report
 }
 
-/// The check of a node's listeners and records, for a real takeover. The barrier checks the rest.
+/// Checks a node's listeners and records during a real takeover. The barrier checks the rest.
 pub(super) fn dry_run(
     config: &ServerConfig,
     security: &NodeSecurity,
@@ -77,13 +76,13 @@ impl CheckReport {
         let directories = NodeDirectories::read(config);
         let cluster_id = directories.cluster_id(expect_kafka(&directories)?)?;
         let is_running = self.check_access(&directories)?;
-        let is_whole = !is_running && directories.was_stopped_cleanly();
-        let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
-        // First the replicas, because a running Kafka changes them after its metadata.
+        let is_clean = !is_running && directories.was_stopped_cleanly();
+        let end = if is_clean { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
+        // Read the replicas first, because a running Kafka changes them after its metadata.
         let replicas = node::replicas(&directories)?;
         let read = || kafka_log::read(&directories.metadata_directory(), end);
         let kafka = (1..READ_ATTEMPTS).fold(read(), |kafka, _| kafka.or_else(|_| read()))?;
-        let state = match (is_running, is_whole) {
+        let state = match (is_running, is_clean) {
             (true, _) => "It is running: stop it on all nodes before you start Raftsman.",
             (_, false) if config.roles.broker => {
                 "It was not stopped cleanly, so the start will check its newest records."
@@ -142,7 +141,7 @@ impl CheckReport {
         let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();
         let features: Vec<String> = kafka.features.iter().map(|(name, level)| format!("{name}={level}")).collect();
         let settings: usize = image.configs.values().map(|settings| settings.len()).sum();
-        self.comes_along.extend([
+        self.migrated.extend([
             format!(
                 "topics: {}, partitions: {partitions}, being reassigned: {}",
                 image.topics.len(),
@@ -169,11 +168,11 @@ impl CheckReport {
     ) -> Result<(), TakeoverError> {
         let (mut records, may_skip) = (0, config.settings.flag(TAKEOVER_SKIP_UNREADABLE_RECORDS));
         for replica in replicas {
-            if COORDINATORS_TOPICS.contains(&replica.topic.as_str()) {
+            if COORDINATOR_TOPICS.contains(&replica.topic.as_str()) {
                 records += self.count_readable(replica, image, may_skip)?;
             }
         }
-        self.comes_along.push(format!("records of groups, offsets and transactions on this node: {records}"));
+        self.migrated.push(format!("records of groups, offsets and transactions on this node: {records}"));
         directories.log_dirs().try_for_each(|directory| self.check_old_messages(directory, replicas))
     }
 
@@ -185,7 +184,7 @@ impl CheckReport {
         let (old, needed, path) = (forecast.bytes, forecast.needed_bytes(), directory.display());
         let old_messages = "messages from before Kafka 0.11";
         if old > 0 {
-            self.comes_along.push(format!("bytes of {old_messages} in {path}, converted at startup: {old}"));
+            self.migrated.push(format!("bytes of {old_messages} in {path}, converted at startup: {old}"));
         }
         let free = RealFs::new().space(directory).map_err(TakeoverError::at(directory))?.free;
         let obstacles = &mut self.findings.obstacles;
@@ -206,7 +205,7 @@ impl CheckReport {
         image: &MetadataImage,
         may_skip: bool,
     ) -> Result<u64, TakeoverError> {
-        let lacks_consumer_groups = replica.topic == COORDINATORS_TOPICS[0] && !features::serves_consumer_groups(image);
+        let lacks_consumer_groups = replica.topic == COORDINATOR_TOPICS[0] && !features::serves_consumer_groups(image);
         let check = |key: &[u8], value: Option<&[u8]>| match key {
             [0, 3..=8, ..] if lacks_consumer_groups && value.is_some() => {
                 Err("they are from the preview of consumer groups, which need group.version=1 here".to_owned())
@@ -266,7 +265,7 @@ impl fmt::Display for CheckReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.summary.iter().try_for_each(|line| writeln!(f, "{line}"))?;
         let sections = [
-            ("Comes along", &self.comes_along),
+            ("Comes along", &self.migrated),
             ("Does not come along, or has no effect", &self.findings.losses),
             ("Defaults that differ", &self.defaults),
             ("Authentication of the node to itself", &self.trials),

@@ -1,8 +1,8 @@
 //! Determines whether a node's directories belong to Kafka or Raftsman, locks them, and marks their
 //! owner.
 //!
-//! The mark is in `meta.properties`. That of `metadata.log.dir` is written first and removed last,
-//! because Kafka does not start without this directory.
+//! The mark is in `meta.properties`. The mark in `metadata.log.dir` is written first and removed last, because
+//! Kafka does not start without that directory.
 
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
@@ -23,12 +23,12 @@ const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Owner {
-    /// Also of directories that are new, or only formatted.
+    /// Includes directories that are new or only formatted.
     Raftsman,
     Kafka,
     /// Claimed from Kafka by a node that has not joined its cluster yet.
     Arriving,
-    /// On their way back to Kafka.
+    /// A rollback to Kafka is in progress.
     Leaving,
 }
 
@@ -61,11 +61,11 @@ impl Entry {
         self.known().is_some_and(|properties| properties.has_joined)
     }
 
-    fn has_kafkas_log(&self) -> bool {
-        !self.is_raftsmans() && kafka_log::exists(&self.path.join(METADATA_DIRECTORY))
+    fn has_kafka_log(&self) -> bool {
+        !self.belongs_to_raftsman() && kafka_log::exists(&self.path.join(METADATA_DIRECTORY))
     }
 
-    fn is_raftsmans(&self) -> bool {
+    fn belongs_to_raftsman(&self) -> bool {
         self.handover().is_some() || self.has_joined()
     }
 
@@ -73,8 +73,8 @@ impl Entry {
         fs::read_to_string(self.path.join("meta.properties")).is_ok_and(|all| all.replace(' ', "").contains(text))
     }
 
-    /// Whether a broker has stored records here that is not Raftsman. That has joined a cluster by then,
-    /// or has a journal.
+    /// Whether a broker other than Raftsman has stored records here. By the time that Raftsman stores records, it
+    /// has joined a cluster or has a journal.
     fn has_foreign_records(&self) -> bool {
         let entries = |directory: &Path| fs::read_dir(directory).into_iter().flatten().flatten();
         let has_records = |file: fs::DirEntry| {
@@ -89,7 +89,7 @@ impl Entry {
 }
 
 impl NodeDirectories {
-    /// Changes nothing.
+    /// Reads the directories without locking or changing them.
     pub fn read(config: &ServerConfig) -> NodeDirectories {
         let log_dirs = if config.roles.broker { &config.log_dirs[..] } else { &[] };
         let others = log_dirs.iter().filter(|path| **path != config.metadata_log_dir);
@@ -128,9 +128,9 @@ impl NodeDirectories {
         if entries().any(|entry| entry.handover() == Some(Handover::ToKafka)) {
             return Ok(Owner::Leaving);
         }
-        let has_raftsman = entries().any(Entry::is_raftsmans) || self.has_raftsman_log();
-        // Kafka's files stay after a takeover, so they say nothing if `meta.properties` has failed.
-        if first.has_kafkas_log() && (first.known().is_some() || !has_raftsman) {
+        let has_raftsman = entries().any(Entry::belongs_to_raftsman) || self.has_raftsman_log();
+        // Kafka's files remain after a takeover, so they prove nothing if `meta.properties` is missing or unreadable.
+        if first.has_kafka_log() && (first.known().is_some() || !has_raftsman) {
             return Ok(Owner::Kafka);
         }
         if first.handover().is_some() && !entries().any(Entry::has_joined) {
@@ -139,10 +139,10 @@ impl NodeDirectories {
         if has_raftsman { Ok(Owner::Raftsman) } else { self.reject_foreign().map(|()| Owner::Raftsman) }
     }
 
-    /// Keeps a node from opening the logs of a Kafka whose metadata log it does not find.
+    /// Prevents a node from opening the logs of a Kafka broker whose metadata log it cannot find.
     fn reject_foreign(&self) -> Result<(), TakeoverError> {
         let expected = self.entries[0].path.display();
-        if let Some(Entry { path, .. }) = self.entries.iter().find(|entry| entry.has_kafkas_log()) {
+        if let Some(Entry { path, .. }) = self.entries.iter().find(|entry| entry.has_kafka_log()) {
             let path = path.display();
             return Err(TakeoverError(format!(
                 "Kafka's metadata log is in {path}, but this node looks for it in {expected}: set metadata.log.dir={path}"
@@ -165,10 +165,10 @@ impl NodeDirectories {
         }))
     }
 
-    /// The id of the cluster. Like Kafka, this wants every directory to be formatted for this node.
+    /// Returns the cluster ID. Like Kafka, this requires every directory to be formatted for this node.
     ///
     /// # Errors
-    /// One is not, or cannot be read.
+    /// A directory is not formatted for this node and cluster, or cannot be read.
     pub fn cluster_id(&self, owner: Owner) -> Result<String, TakeoverError> {
         let mut found: Option<(&Path, &str)> = None;
         for entry in &self.entries {
@@ -176,7 +176,7 @@ impl NodeDirectories {
             let reject = |why: String| Err(TakeoverError(format!("data directory {path} {why}")));
             let properties = match entry.properties.as_ref().map_err(TakeoverError::of)? {
                 Some(properties) => properties,
-                // A broker of Raftsman has no use for a `metadata.log.dir` of its own.
+                // A broker-only Raftsman node does not use a separate `metadata.log.dir`.
                 None if !entry.has_replicas && matches!(owner, Owner::Raftsman | Owner::Leaving) => continue,
                 None => return reject("has no meta.properties: mount its disk, or take it out of the settings".into()),
             };
@@ -231,7 +231,7 @@ impl NodeDirectories {
         self.log_dirs().next().is_some() && self.log_dirs().all(|path| path.join(CLEAN_SHUTDOWN).exists())
     }
 
-    /// Gives every directory this mark, and an id if it has none.
+    /// Writes the handover mark to every directory, and assigns a directory ID where one is missing.
     ///
     /// # Errors
     /// A file cannot be written.
@@ -239,8 +239,8 @@ impl NodeDirectories {
         self.write_properties(cluster_id, Some(handover), true)
     }
 
-    /// Returns the directories to Kafka. Before 3.7 it rejects those whose files differ, as they do
-    /// with ids; later releases add missing ids.
+    /// Returns the directories to Kafka. Kafka before 3.7 rejects directories whose `meta.properties` differ, as
+    /// they do with directory IDs. Later releases add missing IDs.
     pub fn unmark(&mut self, cluster_id: &str, has_ids: bool) -> Result<(), TakeoverError> {
         self.write_properties(cluster_id, None, has_ids)
     }
@@ -273,8 +273,8 @@ impl NodeDirectories {
         Ok(())
     }
 
-    /// Ends the takeover of a broker whose `metadata.log.dir` has no replicas. Nothing else writes there,
-    /// and the broker would count as arriving again once its other disks are replaced.
+    /// Completes the takeover of a broker whose `metadata.log.dir` has no replicas. Nothing else writes there, so
+    /// the broker would otherwise be considered `Arriving` again once its other disks are replaced.
     pub fn mark_joined(&self) -> Result<(), TakeoverError> {
         let first = &self.entries[0];
         let Some(properties) = first.known().filter(|_| !first.has_replicas) else { return Ok(()) };
@@ -283,8 +283,8 @@ impl NodeDirectories {
             .map_err(TakeoverError::of)
     }
 
-    /// Before 3.7 Kafka leaves the marker of a clean stop empty. With the broker's epoch in it, the
-    /// controller knows that the replicas are whole.
+    /// Adds the broker epoch to the clean shutdown marker, which Kafka before 3.7 leaves empty. The epoch tells the
+    /// controller that the replicas are complete.
     pub fn complete_clean_shutdown(&self, broker_epoch: BrokerEpoch) -> Result<(), TakeoverError> {
         let is_empty = |path: &Path| fs::metadata(path.join(CLEAN_SHUTDOWN)).is_ok_and(|file| file.len() == 0);
         let mut old = self.locked_log_dirs().filter(|directory| is_empty(directory.path()));
@@ -292,12 +292,12 @@ impl NodeDirectories {
             .map_err(TakeoverError::of)
     }
 
-    /// Gives what root has created to the owner of each directory, who runs Kafka.
+    /// Transfers the files that root has created to the owner of each directory, who runs Kafka.
     pub fn return_to_owners(&self) -> Result<(), TakeoverError> {
         for path in self.paths().filter(|_| rustix::process::geteuid().is_root()) {
             let owner = fs::metadata(path).map_err(TakeoverError::at(path))?;
             if owner.uid() != 0 {
-                give_content(path, (owner.uid(), owner.gid()), true).map_err(TakeoverError::at(path))?;
+                chown_contents(path, (owner.uid(), owner.gid()), true).map_err(TakeoverError::at(path))?;
             }
         }
         Ok(())
@@ -308,16 +308,16 @@ impl NodeDirectories {
     }
 }
 
-/// Leaves files with several names alone, because the owner may have made those links. For the same
-/// reason a symbolic link is followed only to a directory of the owner, and not into its subdirectories.
-fn give_content(directory: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
+/// Skips files with several hard links, because the owner may have created those links. For the same reason, a
+/// symbolic link is followed only to a directory of the owner, and not into its subdirectories.
+fn chown_contents(directory: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let found = entry.metadata()?;
         let is_linked_directory = found.is_symlink()
             && fs::metadata(entry.path()).is_ok_and(|target| target.is_dir() && target.uid() == user);
         if is_recursive && (found.is_dir() || is_linked_directory) {
-            give_content(&entry.path(), (user, group), found.is_dir())?;
+            chown_contents(&entry.path(), (user, group), found.is_dir())?;
         }
         if found.uid() == 0 && (if found.is_dir() { is_recursive } else { found.nlink() == 1 }) {
             lchown(entry.path(), Some(user), Some(group))?;

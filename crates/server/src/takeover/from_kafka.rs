@@ -22,10 +22,10 @@ use super::directories::{NodeDirectories, Owner};
 use super::{TakeoverError, check, kafka_log, listeners, node};
 use crate::node_security::NodeSecurity;
 
-/// How long a node that cannot take part looks for a cluster that has formed without it.
-const SEARCH: Duration = Duration::from_secs(2);
+/// How long a node that cannot participate searches for a cluster that has formed without it.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The locked directories of a node that is Kafka's, or has not joined since it was.
+/// The locked directories of a node that belongs to Kafka, or has not joined a cluster since it did.
 pub(crate) struct FromKafka {
     directories: NodeDirectories,
     cluster_id: String,
@@ -35,10 +35,10 @@ pub(crate) struct FromKafka {
 }
 
 impl FromKafka {
-    /// `None` if the directories are Raftsman's.
+    /// Returns `None` if the directories belong to Raftsman.
     ///
     /// # Errors
-    /// They are neither that nor fit for a takeover.
+    /// The directories neither belong to Raftsman nor can be taken over.
     pub fn find(config: &ServerConfig) -> Result<Option<FromKafka>, TakeoverError> {
         if NodeDirectories::read(config).owner()? == Owner::Raftsman {
             if config.settings.is_given(setting::TAKEOVER_WITHOUT) {
@@ -71,15 +71,15 @@ impl FromKafka {
         Ok(Some(FromKafka { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
     }
 
-    /// Returns when the cluster is Raftsman's and this node can start as usual, however long that
-    /// takes. `socket` is the controller's listener.
+    /// Blocks, without a timeout, until the cluster belongs to Raftsman and this node can start normally. `socket`
+    /// is the controller listener.
     ///
     /// # Errors
-    /// Something stands in the way, here or on another node.
+    /// This node or another one has an obstacle.
     pub fn complete(mut self, config: &mut ServerConfig, socket: Option<ListeningSocket>) -> Result<(), TakeoverError> {
         let security = node::security(config)?;
-        let is_whole = self.stage == Stage::Ready && self.directories.was_stopped_cleanly();
-        let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
+        let is_clean = self.stage == Stage::Ready && self.directories.was_stopped_cleanly();
+        let end = if is_clean { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
         let kafka = match kafka_log::read(&self.directories.metadata_directory(), end) {
             Ok(kafka) => kafka,
             Err(unreadable) => {
@@ -87,7 +87,7 @@ impl FromKafka {
                 return self.join_late(config, &security, &KafkaMetadata::default(), &why);
             }
         };
-        name_kafkas_voters(config, &kafka);
+        add_kafka_voters(config, &kafka);
         let mut report = node::report(config, &self.cluster_id, Direction::FromKafka)?;
         if self.stage == Stage::Claimed {
             (report.stage, report.member) = (Stage::Claimed, self.claim(config, &security, &kafka)?);
@@ -104,7 +104,7 @@ impl FromKafka {
             return self.join_late(config, &security, &kafka, &missing);
         }
         let imported = node::import(config, &report, &kafka);
-        // A node that has marked its directories has passed the check, and can only go on.
+        // A node that has marked its directories has already passed the check, and must continue.
         if self.stage == Stage::Ready {
             let findings = check::dry_run(config, &security, &self.directories, &imported.0, &replicas)?;
             if let Some(obstacle) = findings.rejection() {
@@ -123,10 +123,10 @@ impl FromKafka {
             self.cluster_id,
             kafka.position
         );
-        self.attend(config, &security, &kafka, imported, report, socket)
+        self.run_barrier(config, &security, &kafka, imported, report, socket)
     }
 
-    fn attend(
+    fn run_barrier(
         mut self,
         config: &ServerConfig,
         security: &NodeSecurity,
@@ -156,7 +156,7 @@ impl FromKafka {
                     return self.join(config, security, kafka, &address, &running);
                 }
                 Some(Instruction::Finish) => {
-                    let (image, voters) = first_state(image, &barrier_service.barrier())?;
+                    let (image, voters) = initial_state(image, &barrier_service.barrier())?;
                     let store = self
                         .store
                         .as_mut()
@@ -173,7 +173,8 @@ impl FromKafka {
         }
     }
 
-    /// The point of no return for this node. Returns what a controller is as a member.
+    /// Marks the directories, which is the point of no return for this node. For a controller, returns its identity
+    /// as a quorum member.
     fn claim(
         &mut self,
         config: &ServerConfig,
@@ -206,7 +207,7 @@ impl FromKafka {
         is_member.map_err(TakeoverError::at(&self.directories.metadata_directory()))
     }
 
-    /// Checks that a running controller has what became of this Kafka's metadata.
+    /// Joins a running controller's cluster, after checking that its metadata was taken over from this Kafka.
     fn join(
         mut self,
         config: &ServerConfig,
@@ -237,8 +238,8 @@ impl FromKafka {
         if config.roles.controller { Ok(()) } else { self.directories.mark_joined() }
     }
 
-    /// A node that cannot take part may still join a cluster that has given it up. Its report has no id,
-    /// so that it never counts.
+    /// A node that cannot participate may still join a cluster that has formed without it. Its report has no node
+    /// ID, so that the barrier never counts it.
     fn join_late(
         mut self,
         config: &ServerConfig,
@@ -256,7 +257,7 @@ impl FromKafka {
             Report { position: kafka.position, ..Report::new(BrokerId::NONE, &self.cluster_id, Direction::FromKafka) };
         let mut barrier_client =
             BarrierClient::begin(config, security, report, node::other_voters(config, kafka), None)?;
-        match barrier_client.next(Some(SEARCH)) {
+        match barrier_client.next(Some(SEARCH_TIMEOUT)) {
             Ok(Some(Instruction::Join(address, running))) => self.join(config, security, kafka, &address, &running),
             _ => Err(TakeoverError(format!(
                 "{why}. If other controllers are a majority, they can go ahead with takeover.without={}, and this node joins \
@@ -267,9 +268,10 @@ impl FromKafka {
     }
 }
 
-/// With a dynamic quorum the file may name only some controllers, or only this one. A controller
-/// without a log has to find the one that has formed the cluster.
-fn name_kafkas_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
+/// Adds the voters from Kafka's log to the bootstrap servers. With a dynamic quorum, the configuration may name
+/// only some controllers, or only this one, but a controller without a log has to find the one that formed the
+/// cluster.
+fn add_kafka_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
     let others = node::other_voters(config, kafka);
     if !config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS) && !others.is_empty() {
         config.bootstrap_servers = config.controller_endpoints();
@@ -279,9 +281,9 @@ fn name_kafkas_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
     }
 }
 
-/// The first image and the voters. Kafka may have had `min.insync.replicas` only in files, but here all
-/// nodes have to agree on it.
-fn first_state(
+/// Returns the initial image and voters. Kafka may have had `min.insync.replicas` only in static configurations,
+/// but here all nodes have to agree on it.
+fn initial_state(
     mut image: MetadataImage,
     barrier: &Barrier,
 ) -> Result<(MetadataImage, BTreeMap<u64, QuorumNode>), TakeoverError> {

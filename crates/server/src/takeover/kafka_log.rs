@@ -1,4 +1,4 @@
-//! Kafka's files in `__cluster_metadata-0`. Raftsman's own are in directories there.
+//! Kafka's files in `__cluster_metadata-0`. Raftsman's own files are in subdirectories of it.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, ErrorKind, Write};
@@ -46,10 +46,10 @@ pub(super) fn exists(directory: &Path) -> bool {
     Files::list(directory).is_ok_and(has_log)
 }
 
-/// `end` is how the last segment may end.
+/// Reads Kafka's metadata. `end` says whether the last segment may end in a torn batch.
 ///
 /// # Errors
-/// The file that cannot be read, and why.
+/// A file cannot be read. The message names the file and the cause.
 pub(super) fn read(directory: &Path, end: SegmentEnd) -> Result<KafkaMetadata, TakeoverError> {
     let Files { mut snapshots, segments } = Files::list(directory).map_err(TakeoverError::at(directory))?;
     let mut reader = LogReader::default();
@@ -88,8 +88,8 @@ fn read_file<T>(path: &Path, read: impl FnOnce(BufReader<File>) -> Result<T, Rea
     read.map_err(|cause| TakeoverError(format!("Kafka's metadata file {} cannot be read: {cause}", path.display())))
 }
 
-/// Makes a snapshot Kafka's only file in the directory. It is written before the others are deleted, and
-/// supersedes them from then on.
+/// Replaces all of Kafka's files in the directory with a snapshot. The snapshot is written before the other files
+/// are deleted, and supersedes them from then on.
 pub(super) fn replace(directory: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     let (target, temporary) = (directory.join(position.snapshot_name()), directory.join("returned.tmp"));

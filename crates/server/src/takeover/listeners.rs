@@ -1,5 +1,5 @@
-//! Finds out whether a takeover changes who can connect. The node performs TLS handshakes and SASL
-//! exchanges with itself in memory, because Kafka may still have the ports.
+//! Checks whether a takeover changes who can connect. The node performs TLS handshakes and SASL exchanges with
+//! itself in memory, because Kafka may still hold the ports.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,14 +20,14 @@ use crate::node_security::NodeSecurity;
 use crate::users::token_key;
 
 /// Differences that depend on the clients, which the check cannot see.
-const OF_TLS: &str = "the check cannot see clients: those that need TLS 1.1 or older, CBC cipher suites, or RSA or DHE \
-    key exchange are rejected (docs/security/tls.md)";
-const OF_MTLS: &str = "the check cannot see client certificates. Unlike Kafka, Raftsman rejects SHA-1, SHA-224 and \
+const TLS_NOTE: &str = "the check cannot see clients: those that need TLS 1.1 or older, CBC cipher suites, or RSA or \
+    DHE key exchange are rejected (docs/security/tls.md)";
+const MTLS_NOTE: &str = "the check cannot see client certificates. Unlike Kafka, Raftsman rejects SHA-1, SHA-224 and \
     ECDSA-SHA512 signatures; DSA, P-521, Ed448 and RSASSA-PSS keys; RSA keys below 2048 bits; \
     more than six intermediate CAs; and name constraints on email \
     addresses or URIs. An intermediate CA must be in the truststore if it has name constraints on directory names, \
     requires an explicit policy, or issues X.509 v1 or CA certificates to clients (docs/security/tls.md)";
-const OF_OAUTH: &str = "the check cannot see OAuth tokens. Unlike Kafka, Raftsman rejects ES512 and Ed448 signatures \
+const OAUTH_NOTE: &str = "the check cannot see OAuth tokens. Unlike Kafka, Raftsman rejects ES512 and Ed448 signatures \
     (docs/security/logins.md)";
 
 /// The result of trying a node's listeners.
@@ -57,27 +57,27 @@ pub(super) fn check(
         let sasl = listener.and_then(|listener| listener.sasl.as_ref());
         if map.protocols.of(name).is_some_and(SecurityProtocol::has_tls) {
             let tls = tls_settings(&config.settings, map, name, &altered).map_err(TakeoverError::of)?;
-            notes.insert(OF_TLS);
+            notes.insert(TLS_NOTE);
             check.obstacles.extend(security.certificates.check_replacement(config, name, &altered).err().map(
                 |error| {
                     format!("the stores that were set with kafka-configs cannot replace those of the file: {error}")
                 },
             ));
-            check.obstacles.extend(of_tls(config, security, name, &altered)?.into_iter().map(about));
+            check.obstacles.extend(tls_obstacles(config, security, name, &altered)?.into_iter().map(about));
             if listener.is_some() && tls.client_auth() != ClientAuth::None {
-                notes.insert(OF_MTLS);
-                // `of_tls` has reported unreadable stores.
+                notes.insert(MTLS_NOTE);
+                // `tls_obstacles` has reported unreadable stores.
                 check.suspected.extend(tls.suspected_differences().unwrap_or_default().into_iter().map(about));
                 check.record(name, "mTLS", tls.check_client_auth(sasl.is_none()).err().map(|it| it.to_string()));
             }
         }
         if let Some(sasl) = sasl {
-            notes.extend(sasl.mechanisms().any(|it| it == Mechanism::OauthBearer).then_some(OF_OAUTH));
+            notes.extend(sasl.mechanisms().any(|it| it == Mechanism::OauthBearer).then_some(OAUTH_NOTE));
             check.obstacles.extend(sasl_differences(&config.settings, name, sasl).into_iter().map(about));
             check.try_sasl(config, name, sasl, own_credentials(config, security, name), image);
         }
     }
-    if notes.contains(OF_TLS) {
+    if notes.contains(TLS_NOTE) {
         check.obstacles.extend(restart_lockout(config, &altered));
         check.obstacles.extend(config.settings.java_options().ignored_restrictions().map(|option| {
             format!(
@@ -102,7 +102,7 @@ impl ListenerCheck {
         self.trials.push(format!("listener {listener}, {method}: {outcome}"));
     }
 
-    /// Tries each mechanism. `own` is the node's login, if nodes connect to this listener.
+    /// Tries each mechanism. `own` holds the node's credentials if nodes connect to this listener.
     fn try_sasl(
         &mut self,
         config: &ServerConfig,
@@ -157,7 +157,7 @@ fn authenticate(
     block_on(&runtime, sasl.check_authentication(auth, &credentials))
 }
 
-fn of_tls(
+fn tls_obstacles(
     config: &ServerConfig,
     security: &NodeSecurity,
     name: &str,
@@ -185,7 +185,8 @@ fn own_credentials<'a>(config: &ServerConfig, security: &'a NodeSecurity, name: 
     dialed.into_iter().find(|(listener, _)| *listener == name)?.1.auth()
 }
 
-/// A listener accepts the node's own SCRAM password, even if Kafka has replaced or deleted that password.
+/// Returns an obstacle if a listener would accept a revoked password. A listener always accepts the node's own
+/// SCRAM password, even if that password was replaced or deleted in Kafka.
 pub(super) fn revived_password(
     config: &ServerConfig,
     security: &NodeSecurity,

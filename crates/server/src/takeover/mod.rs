@@ -26,7 +26,7 @@ pub use check::{CheckReport, check};
 pub(crate) use from_kafka::FromKafka;
 pub use to_kafka::give_back;
 
-/// Why a node cannot change sides. The text says what to do.
+/// Why a takeover or rollback cannot proceed. The message says what to do.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct TakeoverError(String);
@@ -36,7 +36,7 @@ impl TakeoverError {
         TakeoverError(error.to_string())
     }
 
-    /// For `map_err`, where the error does not name its file.
+    /// Prefixes an error with a path. For use with `map_err` where the error does not name its file.
     fn at<E: Display>(path: &Path) -> impl FnOnce(E) -> TakeoverError {
         move |error| TakeoverError(format!("{}: {error}", path.display()))
     }

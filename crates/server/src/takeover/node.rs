@@ -1,4 +1,4 @@
-//! What a node's settings and directories mean for a takeover.
+//! Derives a takeover's inputs from a node's settings and directories.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,7 @@ pub(super) fn import(config: &ServerConfig, report: &Report, kafka: &KafkaMetada
     raftsman_takeover::import(kafka, ImportOptions { cluster_id, token_key: token_key.as_ref(), without })
 }
 
-/// Reads the node's keys, and checks the settings that a start would check only after the takeover.
+/// Loads the node's keys, and validates the settings that startup would otherwise validate only after the takeover.
 pub(super) fn security(config: &ServerConfig) -> Result<NodeSecurity, TakeoverError> {
     let security = NodeSecurity::load(config).map_err(TakeoverError::of)?;
     if config.roles.broker {
@@ -81,7 +81,7 @@ pub(super) fn findings(config: &ServerConfig, kafka: &KafkaMetadata) -> Findings
     findings
 }
 
-/// The voters of Kafka's log, or else those of the file.
+/// The voters in Kafka's log, or else the configured ones.
 pub(super) fn voters(config: &ServerConfig, kafka: &KafkaMetadata) -> BTreeSet<BrokerId> {
     match kafka.voters.is_empty() {
         true => config.voters.iter().map(|voter| BrokerId(voter.node_id)).collect(),
@@ -89,7 +89,7 @@ pub(super) fn voters(config: &ServerConfig, kafka: &KafkaMetadata) -> BTreeSet<B
     }
 }
 
-/// Where Kafka's log has the other voters.
+/// The addresses of the other voters according to Kafka's log.
 pub(super) fn other_voters(config: &ServerConfig, kafka: &KafkaMetadata) -> Vec<(String, u16)> {
     let others = kafka.voters.iter().filter(|voter| voter.node_id.0 != config.node_id);
     let endpoints = others.filter_map(|voter| {
@@ -126,7 +126,7 @@ pub(super) fn newer_replicas(replicas: &[SurveyedReplica], kafka: &KafkaMetadata
     epochs.filter(|replica| !kafka.has_reached(replica.at, replica.epoch)).collect()
 }
 
-/// The directories have to be marked, so that they have ids.
+/// Builds the controller configuration. The directories must already be marked, so that they have IDs.
 pub(super) fn controller(
     config: &ServerConfig,
     security: &NodeSecurity,

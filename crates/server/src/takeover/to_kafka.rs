@@ -21,14 +21,14 @@ use super::{TakeoverError, kafka_log, node};
 use crate::bind::bind;
 use crate::node_security::NodeSecurity;
 
-/// How long a node that is Kafka's again goes on telling the controllers so, if none confirms it.
-const CONFIRMATION: Duration = Duration::from_secs(30);
+/// How long a rolled-back node keeps reporting that to the controllers if none confirms it.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Returns when the directories are Kafka's, with the oldest release that starts on them. With
-/// `may_upgrade` that may be a later one than the cluster came from.
+/// Blocks until the directories belong to Kafka, and returns the oldest Kafka release that can start on them. With
+/// `may_upgrade`, that may be a later release than the cluster came from.
 ///
 /// # Errors
-/// Something stands in the way, here or on another node.
+/// This node or another one has an obstacle.
 pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'static str>, TakeoverError> {
     let unlocked = NodeDirectories::read(config);
     unlocked.cluster_id(unlocked.owner()?)?;
@@ -36,7 +36,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     let (owner, directory) = (directories.owner()?, directories.metadata_directory());
     let cluster_id = directories.cluster_id(owner)?;
     let security = NodeSecurity::load(config).map_err(TakeoverError::of)?;
-    // Kafka's files only help to find the voters, unless no controller has anything else.
+    // Kafka's files are used only to find the voters, unless no controller has Raftsman metadata.
     let kafka = kafka_log::read(&directory, SegmentEnd::MayBeTorn).unwrap_or_default();
     let mut stage = match owner {
         Owner::Kafka => Stage::Done,
@@ -69,7 +69,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     let mut barrier_client = BarrierClient::begin(config, &security, report, further, controller)?;
     loop {
         let mut stored = None;
-        stage = match barrier_client.next((stage == Stage::Done).then_some(CONFIRMATION))? {
+        stage = match barrier_client.next((stage == Stage::Done).then_some(CONFIRMATION_TIMEOUT))? {
             Some(Instruction::Claim) => claim(&mut directories, &cluster_id)?,
             Some(Instruction::Store(KafkaSnapshot { file_name, content })) => {
                 let no_snapshot = || TakeoverError(format!("a controller sent {file_name:?}, which is not a snapshot"));
@@ -82,7 +82,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
         };
         barrier_client.change_report(|report| {
             report.stage = stage;
-            // A position in Raftsman's log stays, so that the same voter goes on deciding.
+            // Keep a position in Raftsman's log, so that the same voter continues to decide.
             report.position = stored.filter(|_| !report.has_raftsman_log).unwrap_or(report.position);
         });
     }
@@ -92,7 +92,7 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     Ok(returned.map(|kafka| level::release(kafka.metadata_version())))
 }
 
-/// `None` if this node has no metadata of Raftsman.
+/// Returns `None` if this node has no Raftsman metadata.
 fn last_state(
     config: &ServerConfig,
     security: &NodeSecurity,
@@ -109,8 +109,8 @@ fn last_state(
     Ok(last.filter(|last| last.image.cluster_id.is_some()))
 }
 
-/// If no voter has metadata of Raftsman, a takeover was interrupted before it formed the cluster, and
-/// Kafka's own files are still the newest.
+/// If no voter has Raftsman metadata, a takeover was interrupted before it formed the cluster, and Kafka's own
+/// files are still the newest.
 fn barrier_service(
     config: &ServerConfig,
     report: &Report,
@@ -127,7 +127,7 @@ fn barrier_service(
         return Ok(BarrierService::new(barrier, image, None));
     };
     let has_static_voters = config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS);
-    // Kafka's image has its voters in a file that we never see.
+    // Kafka's container image keeps its voters in a file that Raftsman never sees.
     let is_dynamic = image.origin.map_or(!has_static_voters, |origin| {
         let has_switched = !has_static_voters && config.settings.is_given(setting::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
         origin.kraft_version > 0 || (has_switched && origin.metadata_version >= level::DYNAMIC_QUORUM)
@@ -150,7 +150,7 @@ fn barrier_service(
     ))
 }
 
-/// The logs are completed first, because afterwards Raftsman cannot be started to do that.
+/// Prepares the logs for Kafka before marking the directories, because Raftsman cannot be started afterwards to do so.
 fn claim(directories: &mut NodeDirectories, cluster_id: &str) -> Result<Stage, TakeoverError> {
     directories.locked_log_dirs().try_for_each(|directory| directory.prepare_for_kafka()).map_err(TakeoverError::of)?;
     directories.mark(cluster_id, Handover::ToKafka)?;
@@ -158,14 +158,14 @@ fn claim(directories: &mut NodeDirectories, cluster_id: &str) -> Result<Stage, T
     Ok(Stage::Claimed)
 }
 
-/// Each step can be repeated after a kill, and the mark goes last.
+/// Each step can be repeated after a crash, and the mark is removed last.
 fn leave(
     directories: &mut NodeDirectories,
     cluster_id: &str,
     snapshot: Option<(Position, &[u8])>,
 ) -> Result<Stage, TakeoverError> {
     let directory = directories.metadata_directory();
-    // A kill may have come between the marks of two directories.
+    // A crash may have occurred between marking two directories.
     directories.mark(cluster_id, Handover::ToKafka)?;
     if let Some((position, content)) = snapshot {
         kafka_log::replace(&directory, position, content).map_err(TakeoverError::at(&directory))?;

@@ -6,18 +6,18 @@ use std::time::{Duration, Instant};
 use raftsman_takeover::agreement::{Direction, Report, Stage};
 use raftsman_types::WaitLog;
 
-/// The shortest time between two lines, and before the first one.
-const PAUSE: Duration = Duration::from_secs(1);
+/// The minimum time between two log lines, and before the first one.
+const MIN_LOG_INTERVAL: Duration = Duration::from_secs(1);
 /// After this time the same line is logged again.
-const REPEAT: Duration = Duration::from_secs(60);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// What the last response from a controller's address means for a node that has to wait. A voter that
-/// decides knows most, so that comes first.
+/// Why a node has to wait, according to the last response from a controller's address. The deciding voter knows the
+/// most, so its reason sorts first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Delay {
     ByDecider(String),
     ByOther(String),
-    /// Why no usable response came.
+    /// Why there was no usable response.
     Absent(String),
 }
 
@@ -30,7 +30,11 @@ pub(super) struct WaitReasons {
 
 impl WaitReasons {
     pub fn new() -> WaitReasons {
-        WaitReasons { delays: BTreeMap::new(), log: WaitLog::repeating(PAUSE, REPEAT), started: Instant::now() }
+        WaitReasons {
+            delays: BTreeMap::new(),
+            log: WaitLog::repeating(MIN_LOG_INTERVAL, REPEAT_INTERVAL),
+            started: Instant::now(),
+        }
     }
 
     pub fn note(&mut self, address: String, delay: Delay, report: &Report) {

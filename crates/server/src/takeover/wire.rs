@@ -5,7 +5,7 @@ use raftsman_takeover::agreement::{Direction, FirstMember, ReplicaEpoch, Report,
 use raftsman_takeover::kraft::Position;
 use raftsman_types::{BrokerId, CollectMap, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
 
-/// The size limit of the response to a report, which may have the whole metadata.
+/// The size limit of the response to a report, which may contain all metadata.
 pub(super) const MAX_VERDICT_BYTES: usize = 1 << 30;
 
 pub(super) fn to_message(report: &Report) -> pb::NodeReport {

@@ -49,7 +49,7 @@ pub(crate) fn bounded(settings: &Settings, [default, min, max]: [Setting<i32>; 3
     Ok(Bounded { default_ms, min_ms: min_ms.min(default_ms), max_ms: max_ms.max(default_ms) })
 }
 
-/// The assignors, by their names or those of Kafka's classes.
+/// Parses the assignors, given by short name or by Kafka's class name.
 fn assignors(settings: &Settings) -> Vec<Assignor> {
     const KEY: Setting<List> = node::GROUP_CONSUMER_ASSIGNORS;
     let mut assignors = Vec::new();

@@ -9,9 +9,8 @@ use super::share_groups::{min_insync_replicas, replication_factor};
 use crate::memory::{budgets, memory_limit};
 use crate::network::{Machine, io_threads, replica_fetchers};
 
-/// The values that DescribeConfigs has to return for settings whose value in force is neither the
-/// one in the file nor the default, but derived from the machine, from other settings or from a
-/// limit.
+/// The effective values that DescribeConfigs must return for settings that are derived from the machine, from other
+/// settings or from a limit, and so equal neither the configured value nor the default.
 pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeMap<&'static str, String> {
     let always = [
         (node::BROKER_ID.name(), config.node_id.to_string()),

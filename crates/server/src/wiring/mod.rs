@@ -38,8 +38,8 @@ use crate::users::{initial_users, token_key};
 /// The directory of the metadata log in `metadata.log.dir`, named as in Kafka.
 pub(crate) const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
 
-/// Kafka's class that sends consumers to replicas in their own rack, without its package.
-const NEAREST: &str = "RackAwareReplicaSelector";
+/// The simple name of Kafka's class that directs consumers to replicas in their own rack.
+const RACK_AWARE_SELECTOR: &str = "RackAwareReplicaSelector";
 
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the broker's type.
@@ -83,7 +83,7 @@ pub(crate) fn broker_config(
         fetch_max_bytes: settings.number(node::FETCH_MAX_BYTES)?,
         reads_from_nearest: settings
             .get(node::REPLICA_SELECTOR_CLASS)
-            .is_some_and(|class| class.trim().ends_with(NEAREST)),
+            .is_some_and(|class| class.trim().ends_with(RACK_AWARE_SELECTOR)),
         max_fetch_sessions: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         fetchers: replica_fetchers(settings, Machine::detect())?,
@@ -191,7 +191,7 @@ fn quota_window(settings: &Settings, samples: Setting<i32>, seconds: Setting<i32
     Ok(Window { samples: settings.number(samples)?, sample: Duration::from_secs(settings.number(seconds)?) })
 }
 
-/// What the machine allows, or `listener.name.NAME.max.connections` if that is less.
+/// The limit derived from the machine, or `listener.name.NAME.max.connections` if that is lower.
 fn listener_limits(config: &ServerConfig) -> Result<ListenerLimits, ConfigError> {
     let mut limits = controller_listener(Machine::detect(), config.roles.broker);
     if let Some(listener) = &config.listeners.controller {
@@ -258,9 +258,9 @@ fn transactions(config: &ServerConfig) -> Result<TransactionConfig, ConfigError>
 /// The interval of a periodic task. Kafka accepts any number here; at least 50 ms avoids a busy
 /// loop.
 fn interval<T: Value + Into<i64>>(settings: &Settings, setting: Setting<T>) -> Duration {
-    const MIN_TIMEOUT: Duration = Duration::from_millis(50);
+    const MIN_INTERVAL: Duration = Duration::from_millis(50);
     let ms = settings.get(setting).map_or(0, Into::into);
-    Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(MIN_TIMEOUT)
+    Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(MIN_INTERVAL)
 }
 
 /// The setting has 32 bits in Kafka, although replication factors have 16.

@@ -3,7 +3,7 @@ use raftsman_config::{ConfigError, Settings};
 use raftsman_metadata::NamePattern;
 use raftsman_settings::Setting;
 
-/// Compiles two lists of regular expressions. An empty value counts as not set.
+/// Compiles two lists of regular expressions. An empty value is treated as unset.
 pub(super) fn name_filter(
     settings: &Settings,
     include: Setting<String>,

@@ -76,14 +76,14 @@ pub(crate) fn share_groups(config: &ServerConfig) -> Result<ShareConfig, ConfigE
     })
 }
 
-/// Empty where it is set to nothing: then all names are allowed.
+/// Returns an empty prefix, which allows all names, if the setting is explicitly empty.
 fn dead_letter_prefix(settings: &Settings) -> String {
     const KEY: Setting<String> = node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX;
     let is_empty = settings.source(KEY).is_some() && !settings.is_given(KEY);
     settings.get(KEY).filter(|_| !is_empty).unwrap_or_default()
 }
 
-/// As many replicas as the other coordinators' topics have at least, unless it is set.
+/// Defaults to the lower replication factor of the offsets and transaction state topics.
 pub(crate) fn replication_factor(config: &ServerConfig) -> Result<i16, ConfigError> {
     const KEY: Setting<i16> = node::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR;
     match config.settings.is_given(KEY) {
@@ -92,7 +92,7 @@ pub(crate) fn replication_factor(config: &ServerConfig) -> Result<i16, ConfigErr
     }
 }
 
-/// At most the replication factor, unless it is set.
+/// The default is capped at the replication factor.
 pub(crate) fn min_insync_replicas(config: &ServerConfig) -> Result<i32, ConfigError> {
     const KEY: Setting<i16> = node::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR;
     let set: i32 = config.settings.number(KEY)?;
