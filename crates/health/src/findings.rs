@@ -142,6 +142,8 @@ fn line_if(condition: bool, line: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::leaders::below_min_in_sync;
     use crate::report::tests::{cluster, topics};
@@ -161,5 +163,20 @@ mod tests {
             "A cluster link needs attention",
         ];
         assert_eq!(Vec::from_iter(report.findings().into_iter().map(|finding| finding.title)), expected);
+    }
+
+    #[test]
+    fn the_manual_explains_every_kind_of_finding() {
+        let mut report = Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1, 2]));
+        report.quorum = Some(Quorum::Known { voters: 3, leader: 1, missing: Vec::new() });
+        let rows = [report.metadata_rows(), report.quorum_rows(), report.broker_rows()];
+        let kinds: BTreeSet<&str> = rows.iter().flatten().map(|row| row.0).collect();
+
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/troubleshooting.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let section = page.split("\n## ").find(|section| section.starts_with("Health findings")).unwrap();
+        let cells = section.lines().filter(|line| line.starts_with("| `")).filter_map(|line| line.split('|').nth(2));
+        let explained: BTreeSet<&str> = cells.map(|cell| cell.trim().trim_matches('`')).collect();
+        assert_eq!(kinds, explained, "the table in docs/troubleshooting.md needs a row for each kind");
     }
 }

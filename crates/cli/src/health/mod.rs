@@ -56,11 +56,15 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     if let Some(doubt) = candidates.doubt() {
         complain!("WARN {doubt}. Only the cluster in the variable was checked.");
     }
-    let lines = match &local {
+    let mut lines = match &local {
         _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
         Some(local) => output::lines_of_both(&chosen, local),
         None => chosen.result.map(|(report, cluster)| report.lines(&cluster))?,
     };
+    if !is_well && !arguments.json {
+        // Scripts expect the verdict on the last line.
+        lines.insert(lines.len() - 1, "Help: docs/troubleshooting.md#health-findings".to_owned());
+    }
     lines.iter().for_each(|line| say!("{line}"));
     Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
