@@ -1,7 +1,10 @@
 //! What `helm` makes of the chart and of people's values, without a Kubernetes.
 
+use std::process::Command;
+
 use raftsman_config::Settings;
-use raftsman_testkit::{Need, require};
+use raftsman_testkit::{Need, raftsman_binary, repository, require};
+use serde_json::Value;
 
 use super::rig::{assert_has, run, try_run};
 
@@ -16,6 +19,19 @@ const PROMETHEUS: &str = "--set metrics.existingSecret=m,podMonitor.enabled=true
 
 fn render(flags: &str) -> Result<String, String> {
     try_run(&format!("helm template kafka \"$CHART\" {flags}"))
+}
+
+/// The settings of the hook before an upgrade, and its literal variables as Kubernetes passes them.
+fn hook_with(values: &str) -> (tempfile::NamedTempFile, Vec<(String, String)>) {
+    let rendered = render(&format!("-s templates/before-upgrade.yaml --values - <<'END'\n{values}\nEND")).unwrap();
+    let field = |name: &str| -> Value {
+        serde_json::from_str(rendered.lines().find_map(|line| line.trim().strip_prefix(name)).expect(name)).unwrap()
+    };
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, field("raftsman/server.properties: ").as_str().unwrap()).unwrap();
+    let literal = |it: &Value| Some((it["name"].as_str()?.to_owned(), it["value"].as_str()?.replace("$$", "$")));
+    let variables = Vec::from_iter(field("env: ").as_array().unwrap().iter().filter_map(literal));
+    (file, variables)
 }
 
 #[test]
@@ -49,8 +65,10 @@ fn the_values_of_the_release_work_without_the_newer_defaults() {
     for flags in ["", EVERYTHING] {
         assert_eq!(run(&format!("helm template kafka {chart} {flags}")), render(flags).unwrap());
     }
-    let pinned = render("--set image.tag=0.3.0").unwrap();
-    assert!(["/in-sync", "--revision", "--properties"].iter().all(|newer| !pinned.contains(newer)));
+    for tag in ["0.3.0", "v0.3"] {
+        let pinned = render(&format!("--set image.tag={tag}")).unwrap();
+        assert!(["/in-sync", "--revision", "--properties"].iter().all(|newer| !pinned.contains(newer)), "{tag}");
+    }
 }
 
 #[test]
@@ -66,6 +84,67 @@ fn each_pod_has_its_own_settings_and_the_hook_gets_the_new_ones() {
     assert_eq!(hook.matches(r#""optional":true"#).count(), 2, "a missing Secret must not hold up the hook");
     let revision = pods.split_once("raftsman/revision: \"").unwrap().1.split('"').next().unwrap();
     assert_has(&hook, &format!("--revision={revision}"));
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn the_hook_accepts_a_workload_identity_that_only_the_nodes_get() {
+    require(&[Need::Helm]);
+    for (url, credentials) in [("s3://b/p", "web-identity"), ("s3://b/p", "container"), ("az://b/p", "web-identity")] {
+        let place = if url.starts_with("s3") { "region" } else { "account" };
+        let config = format!("{{remote.storage.credentials: {credentials}, remote.storage.{place}: north}}");
+        let env = "[{name: AWS_ROLE_ARN, value: own}]";
+        let (file, variables) = hook_with(&format!("{{bucket: {{url: '{url}'}}, config: {config}, env: {env}}}"));
+        assert_eq!(variables.iter().filter(|(name, _)| name == "AWS_ROLE_ARN").count(), 1);
+        let mut check = Command::new(raftsman_binary());
+        check.args(["server", "--check"]).arg(file.path()).envs(variables);
+        for setting in [
+            "node.id=0",
+            "process.roles=broker",
+            "listeners=NODES://localhost:9094",
+            "controller.quorum.voters=1@localhost:9093",
+        ] {
+            check.args(["--override", setting]);
+        }
+        let output = check.output().unwrap();
+        assert!(output.status.success(), "{url} {credentials}: {}", String::from_utf8_lossy(&output.stderr));
+    }
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn a_password_reaches_the_node_but_no_annotation() {
+    require(&[Need::Helm]);
+    let reference = std::fs::read_to_string(repository().join("docs/configuration.md")).unwrap();
+    let rows = reference.lines().filter(|line| line.contains("` | password |"));
+    let keys = Vec::from_iter(rows.filter_map(|line| line.split('`').nth(1)));
+    assert!(keys.contains(&"sasl.jaas.config"));
+    let password = r#"hidden $$ $(POD_NAME) \ "x""#;
+    let config: String = keys.iter().flat_map(|&key| ["  ", key, ": '", password, "'\n"]).collect();
+    let (file, variables) = hook_with(&format!("config:\n{config}  config.providers.env.param.allowlist.pattern: A"));
+    assert!(!std::fs::read_to_string(&file).unwrap().contains("hidden"));
+    let (settings, _) = Settings::gather(Some(file.path()), &[], variables.into_iter()).unwrap();
+    for key in keys {
+        assert_eq!(settings.as_written(key), Some(password), "{key}");
+    }
+    let pods = render("--set config.ssl.key.password=hidden -s templates/statefulset.yaml").unwrap();
+    assert_has(&pods, "ssl.key.password=${env:SETTING_0}");
+    assert_has(&pods, r#"{"name":"SETTING_0","value":"hidden"}"#);
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn http_services_accept_certificates_but_no_tokens() {
+    require(&[Need::Helm]);
+    let rendered = render(&format!("{EVERYTHING} {PRODUCTION} -s templates/statefulset.yaml")).unwrap();
+    for name in ["console", "registry", "proxy"] {
+        assert_has(&rendered, &format!("listener.name.{name}.ssl.client.auth=requested"));
+        assert_has(&rendered, &format!("listener.name.{name}.ssl.truststore.location=/etc/secrets/clients-ca/ca.crt"));
+    }
+    let oauth = "--set tls.existingSecret=t,clients.authentication=oauth,registry.enabled=true \
+                 --set oauth.jwksUrl=file:/keys,oauth.issuer=i,oauth.audience=a";
+    assert_has(&render(oauth).unwrap_err(), "nobody could log in");
+    render(&format!("{oauth} --set config.listener.name.registry.ssl.client.auth=required")).unwrap();
 }
 
 #[test]
@@ -115,6 +194,10 @@ fn mistakes_in_values_are_named() {
         assert_has(&render(&format!("--set {values}")).expect_err(values), part);
     }
     assert_has(&render("--values - <<<'config: {log.roll.ms: 9223372036854775807}'").unwrap_err(), "quotation marks");
+    for topic in ["name: 2024_01", "name: no", "name: t, config: {max.compaction.lag.ms: 9223372036854775807}"] {
+        let flags = format!("--values - <<<'apply: {{file: {{topics: [{{{topic}}}]}}}}'");
+        assert_has(&render(&flags).expect_err(topic), "quotation marks");
+    }
 }
 
 #[test]

@@ -22,7 +22,7 @@
 
 {{/* Whether the values pin an image whose program lacks the newer probe and hooks. */}}
 {{- define "raftsman.hasOldImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]\\.[0-9]" .Values.image.tag }}true{{ end }}
+{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" .Values.image.tag }}true{{ end }}
 {{- end }}
 
 {{/* The protocol of a listener for clients that has no `authentication`. */}}

@@ -20,7 +20,7 @@
 - name: KAFKA_REMOTE_STORAGE_ACCESS_KEY_ID
   valueFrom: {secretKeyRef: {name: {{ quote . }}, key: access-key-id, optional: true}}
 {{- end }}
-{{- range .Values.env }}
+{{- range concat (include "raftsman.podSettings" . | fromJson).env (.Values.env | default list) }}
 - {{ toJson . }}
 {{- end }}
 {{- end }}

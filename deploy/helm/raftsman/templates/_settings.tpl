@@ -22,6 +22,14 @@ ssl.allow.san.changes: true
 {{- if .Values.users.existingSecret }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- end }}
+{{- if eq (toString (.Values.clients).authentication) "mtls" }}
+{{- range $listener, $values := dict "console" .Values.console "registry" .Values.registry "proxy" .Values.restProxy }}
+{{- if $values.enabled }}
+listener.name.{{ $listener }}.ssl.client.auth: requested
+listener.name.{{ $listener }}.ssl.truststore.location: /etc/secrets/clients-ca/ca.crt
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Settings that follow from other values. */}}
@@ -116,8 +124,8 @@ They are copied last, so that they win over the same setting in a file.
 {{- end }}
 {{- end }}
 
-{{/* The server.properties of all pods. `raftsman kubernetes node` adds what differs between them. */}}
-{{- define "raftsman.serverProperties" -}}
+{{/* The settings of all pods, as JSON. `raftsman kubernetes node` adds what differs between them. */}}
+{{- define "raftsman.settings" -}}
 {{- $all := dict }}
 {{- $isInsideOpen := and (or .Values.tls.existingSecret .Values.external.authentication) (not (.Values.clients).authentication) }}
 {{- $own := include "raftsman.ownSettings" . | fromYaml }}
@@ -139,9 +147,39 @@ They are copied last, so that they win over the same setting in a file.
   {{- end }}
 {{- end }}
 {{- include "raftsman.flatten" (dict "from" $own "into" $all "prefix" "") }}
-{{- range $key, $value := $all }}
+{{- toJson $all }}
+{{- end }}
+
+{{/* Takes settings, and writes them as a file. */}}
+{{- define "raftsman.properties" -}}
+{{- range $key, $value := . }}
 {{ $key }}={{ $value | trim | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
 {{- end }}
+{{- end }}
+
+{{- define "raftsman.serverProperties" -}}
+{{ include "raftsman.properties" (include "raftsman.settings" . | fromJson) }}
+{{- end }}
+
+{{/*
+The pods' `settings`, and the `env` that they refer to. Log collectors copy a pod's annotations into every record, so a
+password that is written out in `config` goes into a variable.
+*/}}
+{{- define "raftsman.podSettings" -}}
+{{- $settings := include "raftsman.settings" . | fromJson }}
+{{- $passwords := `[.](password|secret|token|key|key.id|jaas.config|scram.users|credentials.json|storage.proxy|certificates|chain)$` }}
+{{- $env := list }}
+{{- range $key, $value := $settings }}
+  {{- if and (regexMatch $passwords $key) (trim $value) (not (contains "${" $value)) }}
+    {{- $variable := print "SETTING_" (len $env) }}
+    {{- /* Kubernetes would expand $(NAME), and shorten $$. */}}
+    {{- $env = append $env (dict "name" $variable "value" (trim $value | replace "$" "$$")) }}
+    {{- $_ := set $settings $key (printf "${env:%s}" $variable) }}
+  {{- end }}
+{{- end }}
+{{- $allowlist := "config.providers.env.param.allowlist.pattern" }}
+{{- with and $env (get $settings $allowlist) }}{{ $_ := set $settings $allowlist (print "SETTING_[0-9]+|" (trim .)) }}{{ end }}
+{{- toJson (dict "settings" $settings "env" $env) }}
 {{- end }}
 
 {{/* For tools in the pods, at port 9094. */}}
@@ -157,6 +195,7 @@ security.protocol=PLAINTEXT
 
 {{/* A pod mounts its own annotations, so that it keeps its settings until it is replaced. */}}
 {{- define "raftsman.settingsAnnotations" -}}
-raftsman/server.properties: {{ print (include "raftsman.serverProperties" . | trim) "\n" | toJson }}
+{{- $settings := (include "raftsman.podSettings" . | fromJson).settings -}}
+raftsman/server.properties: {{ print (include "raftsman.properties" $settings | trim) "\n" | toJson }}
 raftsman/admin.properties: {{ print (include "raftsman.adminProperties" .) "\n" | toJson }}
 {{- end }}

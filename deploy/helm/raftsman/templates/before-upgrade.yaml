@@ -18,6 +18,13 @@
     {{- range $env }}
       {{- range pick (.valueFrom | default dict) "secretKeyRef" "configMapKeyRef" }}{{ $_ := set . "optional" true }}{{ end }}
     {{- end }}
+    {{- /* A cloud injects these only into the nodes' pods. Validation needs them to be set, but does not use them. */}}
+    {{- if regexMatch `(?i)"\s*(web-identity|container)\s*"` (print (include "raftsman.settings" .) (toJson $env)) }}
+      {{- $aws := list "AWS_ROLE_ARN" "AWS_WEB_IDENTITY_TOKEN_FILE" "AWS_CONTAINER_CREDENTIALS_FULL_URI" "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE" }}
+      {{- $injected := concat $aws (list "AZURE_CLIENT_ID" "AZURE_TENANT_ID" "AZURE_FEDERATED_TOKEN_FILE") }}
+      {{- range $env }}{{ $injected = without $injected .name }}{{ end }}
+      {{- range $injected }}{{ $env = append $env (dict "name" . "value" "unused") }}{{ end }}
+    {{- end }}
     {{- $volumes := list }}
     {{- range deepCopy (.Values.extraVolumes | default list) }}
       {{- range append ((.projected).sources | default list) . }}

@@ -36,6 +36,24 @@
     {{- fail (printf "%s.authentication=mtls and %[1]s.caSecret need each other" $listener) }}
   {{- end }}
 {{- end }}
+{{- if eq (toString (.clients).authentication) "oauth" }}
+  {{- $given := toJson (list (include "raftsman.settings" $ | fromJson | keys) .env) }}
+  {{- range $service := list (list "registry" "registry" "schema.registry") (list "restProxy" "proxy" "http.proxy") }}
+    {{- $logins := list (print (last $service) ".login.enable") (print "listener.name." (index $service 1) ".ssl.client.auth") }}
+    {{- if and (get $.Values (first $service)).enabled (not (regexMatch (print "(?i)" (join "|" $logins)) $given)) }}
+      {{- fail (printf "%s accepts no OAuth tokens, so nobody could log in: in config, set %s=required for client certificates, or %s=false for anonymous access" (first $service) (last $logins) (first $logins)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- /* Helm has parsed a map already, by the rules of YAML 1.1. */}}
+{{- if kindIs "map" (.apply).file }}
+  {{- with regexFind `"[^"]*":-?([0-9]{17}|9[0-9]{15}|[0-9.]+e[+])` (toJson .apply.file) }}
+    {{- fail (printf "apply.file: Helm would round the value of %s; put it in quotation marks" (regexFind `"[^"]*"` .)) }}
+  {{- end }}
+  {{- with regexFind `"(name|topic|group|user|client-id|transactional-id)":(true|false|-?[0-9][0-9.]*)` (toJson .apply.file) }}
+    {{- fail (printf "apply.file: Helm has read %s, which may not be what you wrote; put the name in quotation marks" .) }}
+  {{- end }}
+{{- end }}
 {{- $volumes := concat (list "config" "data" "tmp") (include "raftsman.secrets" $ | fromJson | keys) }}
 {{- $extra := list }}
 {{- range .extraVolumes }}
