@@ -23,14 +23,16 @@ fn render(flags: &str) -> Result<String, String> {
 
 /// The settings of the hook before an upgrade, and its literal variables as Kubernetes passes them.
 fn hook_with(values: &str) -> (tempfile::NamedTempFile, Vec<(String, String)>) {
-    let rendered = render(&format!("-s templates/before-upgrade.yaml --values - <<'END'\n{values}\nEND")).unwrap();
+    let rendered = render(&format!("-s templates/before-upgrade.yaml --values - <<'END'\n{values}\nEND"))
+        .expect("the chart renders");
     let field = |name: &str| -> Value {
-        serde_json::from_str(rendered.lines().find_map(|line| line.trim().strip_prefix(name)).expect(name)).unwrap()
+        serde_json::from_str(rendered.lines().find_map(|line| line.trim().strip_prefix(name)).expect(name))
+            .expect("JSON")
     };
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, field("raftsman/server.properties: ").as_str().unwrap()).unwrap();
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(&file, field("raftsman/server.properties: ").as_str().expect("the settings")).expect("the settings");
     let literal = |it: &Value| Some((it["name"].as_str()?.to_owned(), it["value"].as_str()?.replace("$$", "$")));
-    let variables = Vec::from_iter(field("env: ").as_array().unwrap().iter().filter_map(literal));
+    let variables = Vec::from_iter(field("env: ").as_array().expect("a list").iter().filter_map(literal));
     (file, variables)
 }
 

@@ -40,7 +40,7 @@ fn signal(pod: &str, signal: &str) {
 /// The flag that a rejection names.
 fn override_in(rejection: &str) -> &str {
     let flag = &rejection[rejection.find("--set allowDegradedUpgrade=").expect(rejection)..];
-    flag.split(',').next().unwrap()
+    flag.split(',').next().expect("a value")
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn a_bad_upgrade_or_eviction_stops_before_it_does_harm() {
 fn one_pod_grows_to_three(tools: &Tools) {
     install("replicas=1,controllers=1");
     tools.create_topic("early", 1, 1);
-    upgrade("replicas=3").unwrap();
+    upgrade("replicas=3").expect("scaled");
     wait_until_ready();
     tools.create_topic("late", 1, 3);
     let minimums = wait_until_some("the settings", WAIT_TIMEOUT, || {
@@ -91,7 +91,7 @@ fn a_broker_that_is_behind_blocks_evictions_and_upgrades(tools: &Tools) {
     wait_until("the budget to be spent", WAIT_TIMEOUT, || !may_evict("kafka-2"));
     assert_eq!(probe("ready"), "ready\n");
     assert!(may_evict("kafka-1") && !may_evict("kafka-0"));
-    assert_has(&try_upgrade("--set config.num.partitions=2").unwrap_err(), "pod kafka-1 is not ready");
+    assert_has(&try_upgrade("--set config.num.partitions=2").expect_err("degraded"), "pod kafka-1 is not ready");
     try_upgrade("--set users.deleteOthers=true").expect("no pod restarts");
     alter("--alter --broker-defaults --delete-config leader.replication.throttled.rate");
     wait_until_ready();
@@ -99,7 +99,7 @@ fn a_broker_that_is_behind_blocks_evictions_and_upgrades(tools: &Tools) {
 
 fn old_pods_survive_an_unchecked_typo() {
     let before = of_pods(".metadata.uid");
-    try_upgrade("--set checkSettings=false,config.log.retention.hours=7d").unwrap();
+    try_upgrade("--set checkSettings=false,config.log.retention.hours=7d").expect("unchecked");
     wait_until("the new pod to fail", WAIT_TIMEOUT, || {
         try_run("sleep 1; kubectl logs kafka-2").is_ok_and(|log| log.contains("log.retention.hours=7d"))
     });
@@ -113,7 +113,7 @@ fn old_pods_survive_an_unchecked_typo() {
 
 /// No pod becomes ready without pod 0, which is the only controller and is replaced last.
 fn an_override_repairs_a_cluster_that_is_down() {
-    try_upgrade("--set resources.requests.memory=100Ti --no-hooks").unwrap();
+    try_upgrade("--set resources.requests.memory=100Ti --no-hooks").expect("no hook");
     run("kubectl delete pod --selector app.kubernetes.io/component=node");
     // Pod 0 may have come back with its old template.
     wait_until("all pods to be pending", WAIT_TIMEOUT, || {
@@ -121,10 +121,10 @@ fn an_override_repairs_a_cluster_that_is_down() {
         run("sleep 3; kubectl get pods --selector app.kubernetes.io/component=node -o name").lines().count() == 3
             && of_pods(".spec.nodeName").is_empty()
     });
-    let rejection = try_upgrade("--set resources.requests.memory=100Mi").unwrap_err();
+    let rejection = try_upgrade("--set resources.requests.memory=100Mi").expect_err("degraded");
     assert_has(&rejection, "pod kafka-0 is down");
     let flag = override_in(&rejection);
-    try_upgrade(&format!("--set resources.requests.memory=100Mi {flag} --wait --timeout 4m")).unwrap();
+    try_upgrade(&format!("--set resources.requests.memory=100Mi {flag} --wait --timeout 4m")).expect("overridden");
     wait_until_ready();
 }
 

@@ -34,7 +34,8 @@ fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
     let broker = node.measured.broker.as_ref()?;
     let (image, me) = (broker.metadata.load(), broker.broker_status.node_id);
     // Without a controller the metadata may be stale. Only followers can then confirm that nothing has changed.
-    if !broker.replicas.is_in_contact() {
+    let mut partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
+    if !broker.replicas.is_in_contact() && partitions.any(|partition| is_shared_with_others(partition, me)) {
         let led = replicated_partitions_led_by(&image, me);
         if led.is_empty() || led.iter().any(|at| broker.replicas.has_lost_leadership(*at)) {
             return Some("the broker has no contact with an active controller".to_owned());
@@ -53,6 +54,11 @@ fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
     let failing = behind.keys().copied().filter(|id| image.is_active(*id) && !image.is_demoted(*id)).collect();
     let replicas = behind.get(&me).filter(|_| is_within_limit(me, &failing, limit))?;
     Some(format!("{replicas} of its replicas are out of sync"))
+}
+
+/// Whether a broker has one of several replicas of a partition, so that another broker may rely on it.
+fn is_shared_with_others(partition: &PartitionImage, me: BrokerId) -> bool {
+    partition.replicas.len() > 1 && partition.replicas.contains(&me)
 }
 
 fn replicated_partitions_led_by(image: &MetadataImage, me: BrokerId) -> Vec<TopicIdPartition> {
@@ -91,6 +97,13 @@ mod tests {
         assert_eq!(out_of_sync(&leaderless).count(), 0);
         let led = PartitionImage { leader: Some(BrokerId(1)), isr: ids(&[1, 2]), ..leaderless };
         assert_eq!(Vec::from_iter(out_of_sync(&led)), ids(&[3]));
+    }
+
+    #[test]
+    fn nobody_relies_on_a_broker_whose_partitions_have_one_replica() {
+        let partitions =
+            [&[1][..], &[2, 3]].map(|all| PartitionImage { replicas: ids(all), ..PartitionImage::default() });
+        assert_eq!([1, 2].map(|id| partitions.iter().any(|it| is_shared_with_others(it, BrokerId(id)))), [false, true]);
     }
 
     #[test]
