@@ -45,7 +45,7 @@ fn dedicated_controllers_serve_brokers_with_mtls_and_oauth() {
         };
         let shop = with(Some(applications.issue("shop", &[])));
         assert_eq!(Tools::at(&shop).describe("invoices").unwrap().len(), 2);
-        for certificate in [None, Some(public.issue("stranger", &[]))] {
+        for certificate in [None, Some(public.issue("unauthenticated", &[]))] {
             assert!(Tools::at(with(certificate)).describe("invoices").is_err());
         }
         let list_with = |token: &str| {

@@ -48,8 +48,13 @@ mod linux {
     use tokio::io::unix::AsyncFd;
     use tokio::net::TcpStream;
 
-    /// Returns a descriptor that becomes readable at the time that [`set_timer`] sets.
+    /// Returns a descriptor that becomes readable at the time that [`set_timer`] sets. A process with a low limit of
+    /// open files gets none, because it needs its descriptors for logs and clients.
     pub(crate) fn create_timer() -> Option<AsyncFd<OwnedFd>> {
+        const MIN_OPEN_FILES: u64 = 1024;
+        if rustix::process::getrlimit(rustix::process::Resource::Nofile).current.is_some_and(|it| it < MIN_OPEN_FILES) {
+            return None;
+        }
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags).ok()?;
         // SAFETY: the `AsyncFd` owns the descriptor, which therefore stays open.

@@ -196,7 +196,12 @@ impl Partition {
     pub(super) fn step_leader(self: &Arc<Self>, state: &mut ReplicaState, event: LeaderEvent) {
         let Role::Leader(leader) = &mut state.role else { return };
         let mut effects = EFFECTS.take();
+        let was_superseded = leader.machine.is_superseded();
         leader.machine.step(self.core.now(), event, &mut effects);
+        if leader.machine.is_superseded() && !was_superseded {
+            // Send the consumers to the new leader before this broker's metadata names it.
+            state.readers.wake();
+        }
         self.apply_leader_effects(state, effects);
     }
 
@@ -221,10 +226,6 @@ impl Partition {
                     if let Some(send_stream) = leader.end(key) {
                         let producers = producers_for(&state.log, error, start);
                         send_stream.reject_with_producers(key.subscription, error, start, producers, Some(0));
-                    }
-                    if leader.machine.is_superseded() {
-                        // Send the consumers to the new leader before this broker's metadata names it.
-                        state.readers.wake();
                     }
                 }
                 LeaderEffect::Recopy { key, compacted_upto } => {
