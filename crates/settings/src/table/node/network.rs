@@ -51,10 +51,10 @@ settings! {
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live;
-        "Total memory for in-flight requests. -1 uses 3/16 of the machine's memory, up to 512 MiB."
+        "Total memory for in-flight requests. -1 uses 3/16 of the memory limit, up to 512 MiB."
     QUEUED_MAX_RESPONSE_BYTES: i64 = "queued.max.response.bytes", LONG, "-1", AtStart, Live WhereSet;
         "Total memory for responses that clients have not read yet. Fetch responses shrink as it fills. -1 uses an \
-         eighth of the machine's memory, up to 512 MiB."
+         eighth of the memory limit, up to 512 MiB."
     QUEUED_MAX_REQUESTS: i32 = "queued.max.requests", int(1), "500", AtStart, Idle;
         "Maximum queued requests before the broker stops reading from connections."
     SOCKET_LISTEN_BACKLOG_SIZE: i32 = "socket.listen.backlog.size", int(1), "50", AtStart, Idle;
