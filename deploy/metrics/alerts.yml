@@ -91,11 +91,36 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
+      # The node.id of each active controller, which shows whether two targets are the same node.
+      - record: raftsman:controller:id
+        expr: >-
+          (kafka_server_raftmetrics_current_leader and kafka_controller_kafkacontroller_activecontrollercount == 1)
+          + ignoring (raftsman_cluster_id) group_right () 0 * raftsman:node
+      # The number of active controllers of a cluster that has several. With equal scrape labels, they share a name or an
+      # ID, or shared an ID within a day. With different scrape labels, they must share both a name and an ID.
+      - record: raftsman:controller:conflicts
+        expr: >-
+          (
+            sum by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_activecontrollercount{raftsman_cluster!=""}) > 1
+            or max by (job, cluster, namespace, raftsman_cluster) (count by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (
+              (raftsman:node or last_over_time(raftsman:node{raftsman_cluster_id!=""}[1d]))
+              and ignoring (raftsman_cluster_id) kafka_controller_kafkacontroller_activecontrollercount == 1
+            )) > 1
+          )
+          unless max by (job, cluster, namespace, raftsman_cluster) (raftsman:controller:id) == min by (job, cluster, namespace, raftsman_cluster) (raftsman:controller:id)
+          or max by (job, cluster, namespace, raftsman_cluster) (
+            raftsman:controller:id{raftsman_cluster!="", raftsman_cluster_id!=""} ^ 0
+            * on (raftsman_cluster, raftsman_cluster_id) group_left () (
+              count by (raftsman_cluster, raftsman_cluster_id) (raftsman:controller:id)
+              and max by (raftsman_cluster, raftsman_cluster_id) (raftsman:controller:id) != min by (raftsman_cluster, raftsman_cluster_id) (raftsman:controller:id)
+            )
+          )
       # Applies to clusters that respond, and whose controllers were scraped within a day. An active controller of unknown
       # ID counts for a cluster that knows of a leader. The last operand also works if relabeling defeats the matching.
       - alert: RaftsmanNoController
         expr: >-
-          group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node:responding)
+          raftsman:controller:conflicts
+          or group by (job, cluster, namespace, raftsman_cluster, raftsman_cluster_id) (raftsman:node:responding)
           and on (raftsman_cluster, raftsman_cluster_id) (
             last_over_time(raftsman:node[1d])
             and ignoring (raftsman_cluster_id) last_over_time(kafka_controller_kafkacontroller_activecontrollercount[1d])
@@ -113,7 +138,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"
+          summary: "{{ if gt $value 1.0 }}Several controllers are active: run raftsman health{{ else }}There is no active controller: topics cannot be changed, and leaders that die are not replaced{{ end }}"
       # Either clusters share an ID and hide each other's outages, or the nodes of a named cluster have formed two.
       - alert: RaftsmanSeveralControllers
         expr: >-
@@ -166,8 +191,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has expired or expires within a day"
-      - alert: RaftsmanBrokerDemoted
-        expr: label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
+      - alert: RaftsmanBrokerDemoted  # release 0.3.0 reports only the second metric
+        expr: >-
+          label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
+          or label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, resource) (raftsman_broker_demotion_delay_seconds), "cause", "$1", "resource", "(.*)") > 0
         for: 1m
         labels: {severity: warning}
         annotations:
