@@ -97,6 +97,7 @@ mod repair;
 mod scanner;
 mod segment;
 pub mod sim;
+mod state_file;
 mod storage;
 mod tail_cache;
 
@@ -124,4 +125,5 @@ pub use repair::{
     BatchPage, CopiedRange, PagePosition, QuarantinedSegment, RepairedSegment, SegmentRepair, last_salvageable_batch,
     salvage,
 };
+pub use state_file::{StateFile, StoredState};
 pub use tail_cache::CacheBudget;

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use crate::atomic_file::{read_small, write_atomically};
-use crate::dir::read_copy_text;
 use crate::error::StorageError;
 use crate::fs::FileSystem;
+use crate::state_file::StateFile;
 
 pub(crate) const NAME: &str = "meta.properties";
 const JOURNAL_MARK: &str = "+journal";
@@ -38,7 +38,7 @@ pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked:
         // The startup has read the file and updated its backup, so the two have the same properties.
         Err(error) if error.is_unreadable() => {
             tracing::warn!("{error}; the file is rewritten from its backup");
-            let text = read_copy_text(fs, directory)?.ok_or(error)?;
+            let text = StateFile::IDENTITY.read_text(fs, directory)?.ok_or(error)?;
             return write_atomically(fs, &path, with_mark(&text, is_marked).as_bytes());
         }
         read => read?.unwrap_or_default(),

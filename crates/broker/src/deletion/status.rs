@@ -273,7 +273,7 @@ impl DeletionGuard for DeletionStatus {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_log::dir::POSITION_FILE;
+    use raftsman_log::StateFile;
 
     use super::*;
 
@@ -316,7 +316,7 @@ mod tests {
             let directory = tempfile::tempdir().unwrap();
             let directories = [directory.path().to_owned()];
             start(&directories, 20, 1);
-            std::fs::write(directories[0].join(POSITION_FILE), "corrupt").unwrap();
+            std::fs::write(StateFile::METADATA_POSITION.path(&directories[0]), "corrupt").unwrap();
             assert_eq!(start(&directories, version, 1).is_metadata_outdated(), is_outdated);
         }
     }
@@ -324,7 +324,7 @@ mod tests {
     #[test]
     fn a_corrupt_file_and_an_offline_command_suspend_deletion() {
         let causes: [fn(&[PathBuf]); 2] = [
-            |directories| std::fs::write(directories[0].join(POSITION_FILE), "corrupt").unwrap(),
+            |directories| std::fs::write(StateFile::METADATA_POSITION.path(&directories[0]), "corrupt").unwrap(),
             |directories| stored::suspend_deletion(directories, "cluster", "why").unwrap(),
         ];
         for cause in causes {
@@ -364,7 +364,7 @@ mod tests {
     #[test]
     fn the_copy_replaces_an_unreadable_file() {
         let directory = tempfile::tempdir().unwrap();
-        let (directories, file) = ([directory.path().to_owned()], directory.path().join(POSITION_FILE));
+        let (directories, file) = ([directory.path().to_owned()], StateFile::METADATA_POSITION.path(directory.path()));
         start(&directories, 20, 1);
         std::fs::remove_file(&file).unwrap();
         std::fs::create_dir(&file).unwrap();

@@ -4,10 +4,9 @@
 use std::path::{Path, PathBuf};
 
 use prost::Message;
-use raftsman_log::dir::{POSITION_FILE, read_position_copy, read_position_file, write_position_file};
 use raftsman_log::fs::{FileSystem, RealFs};
+use raftsman_log::{StateFile, StoredState};
 use raftsman_metadata::{SuspensionCause, Suspensions};
-use raftsman_records::crc32c;
 use raftsman_rpc::controller::StoredPosition;
 use raftsman_rpc::suspensions_to_pb;
 
@@ -15,25 +14,18 @@ use raftsman_rpc::suspensions_to_pb;
 /// whole directory is unreadable. An unreadable directory is safe to skip, because it is marked offline and its logs
 /// are not used.
 pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
-    let copy = || decode(&read_position_copy(&RealFs::new(), directory).ok()??);
-    let bytes = match read_position_file(&RealFs::new(), directory) {
-        Ok(Some(bytes)) => bytes,
-        Err(error) if std::fs::read_dir(directory).is_ok() => return copy().map(Some).ok_or_else(|| error.to_string()),
-        _ => return Ok(None),
-    };
-    let stored = decode(&bytes).or_else(copy);
-    stored.map(Some).ok_or_else(|| format!("{} and its copy are corrupt", directory.join(POSITION_FILE).display()))
-}
-
-fn decode(bytes: &[u8]) -> Option<StoredPosition> {
-    let (_, body) = bytes.split_first_chunk().filter(|(crc, body)| u32::from_be_bytes(**crc) == crc32c(body))?;
-    StoredPosition::decode(body).ok().filter(|it| !it.cluster_id.is_empty())
+    let file = StateFile::METADATA_POSITION;
+    let decode = |content: &[u8]| StoredPosition::decode(content).ok().filter(|it| !it.cluster_id.is_empty());
+    match file.read(&RealFs::new(), directory, decode) {
+        Ok(StoredState::Intact(stored)) => Ok(Some(stored)),
+        Ok(StoredState::Corrupt) => Err(format!("{} and its copy are corrupt", file.path(directory).display())),
+        Err(error) if std::fs::read_dir(directory).is_ok() => Err(error.to_string()),
+        Ok(StoredState::Missing) | Err(_) => Ok(None),
+    }
 }
 
 pub(super) fn write(fs: &dyn FileSystem, directory: &Path, stored: &StoredPosition) -> Result<(), String> {
-    let body = stored.encode_to_vec();
-    let content = [&crc32c(&body).to_be_bytes()[..], &body].concat();
-    write_position_file(fs, directory, &content).map_err(|error| error.to_string())
+    StateFile::METADATA_POSITION.write(fs, directory, &stored.encode_to_vec()).map_err(|error| error.to_string())
 }
 
 /// Stores a deletion suspension in the log directories of a stopped broker. Once that broker starts, the whole cluster

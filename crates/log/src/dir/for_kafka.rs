@@ -15,6 +15,7 @@ use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
 use crate::error::{IoContext, LogError};
 use crate::log::{START_PREFIX, base_offset_of};
 use crate::producer::without_trailer;
+use crate::state_file::StateFile;
 use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 
 /// The subdirectory that hides stray replicas from Kafka. It is named like a partition of the metadata topic, which
@@ -41,9 +42,8 @@ impl LogDirectory {
         self.hide_strays()?;
         // Remove the file that records the last applied metadata. It would be wrong after a later `raftsman takeover`,
         // which starts a new metadata log.
-        let position = self.path.join(super::POSITION_FILE);
-        remove_if_exists(&*self.fs, &position)?;
-        remove_if_exists(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
+        StateFile::METADATA_POSITION.remove(&*self.fs, &self.path)?;
+        StateFile::IDENTITY.remove(&*self.fs, &self.path)?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }

@@ -2,10 +2,7 @@
 //! older copy.
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_rebuildable, remove_if_exists, write_atomically};
-use crate::error::IoContext;
-
-const NAME: &str = "raftsman-generation";
+use crate::state_file::{StateFile, StoredState};
 
 impl LogDirectory {
     /// Returns the stored generation. It is 0 if the file is missing or corrupt, so that the directory never appears
@@ -14,18 +11,18 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn read_generation(&self) -> Result<u64, DirectoryError> {
-        let path = self.path.join(NAME);
-        let Some(bytes) = read_rebuildable(&*self.fs, &path)? else { return Ok(0) };
-        Ok(String::from_utf8_lossy(&bytes).trim().parse().unwrap_or_else(|error| {
-            tracing::warn!(file = %path.display(), "the file is corrupt, so the log directory may be treated as stale: {error}");
-            0
-        }))
+        let decode = |content: &[u8]| str::from_utf8(content).ok()?.parse().ok();
+        let stored = StateFile::GENERATION.read(&*self.fs, &self.path, decode)?;
+        if stored == StoredState::Corrupt {
+            let path = StateFile::GENERATION.path(&self.path);
+            tracing::warn!(file = %path.display(), "the file is corrupt, so the log directory may be treated as stale");
+        }
+        Ok(stored.intact().unwrap_or(0))
     }
 
     /// Durably resets the generation, so that the controller treats the directory like an older copy.
     pub(super) fn mark_stale(&self) -> Result<(), DirectoryError> {
-        remove_if_exists(&*self.fs, &self.path.join(NAME))?;
-        Ok(self.fs.sync_directory(&self.path).sync_context(&self.path)?)
+        Ok(StateFile::GENERATION.remove(&*self.fs, &self.path)?)
     }
 
     /// Stores the generation durably.
@@ -33,6 +30,6 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn write_generation(&self, generation: u64) -> Result<(), DirectoryError> {
-        Ok(write_atomically(&*self.fs, &self.path.join(NAME), format!("{generation}\n").as_bytes())?)
+        Ok(StateFile::GENERATION.write(&*self.fs, &self.path, generation.to_string().as_bytes())?)
     }
 }

@@ -5,29 +5,13 @@
 
 use std::path::Path;
 
-use raftsman_records::crc32c;
-
 use super::meta_properties::parse;
 use super::{DirectoryError, LogDirectory, MetaProperties};
-use crate::atomic_file::{read_rebuildable, write_renamed};
 use crate::error::{StorageError, quoted};
 use crate::fs::FileSystem;
 use crate::journal::Journal;
 use crate::meta_file::{self, with_mark};
-
-pub(super) const NAME: &str = "raftsman-identity";
-
-fn checksum_of(text: &str) -> String {
-    format!("{:08x}", crc32c(text.as_bytes()))
-}
-
-/// Returns the backup in the format of `meta.properties`, or `None` if it is missing or corrupt.
-pub(crate) fn read_copy_text(fs: &dyn FileSystem, directory: &Path) -> Result<Option<String>, StorageError> {
-    let bytes = read_rebuildable(fs, &directory.join(NAME))?.unwrap_or_default();
-    let content = String::from_utf8_lossy(&bytes);
-    let intact = content.split_once('\n').filter(|(checksum, text)| *checksum == checksum_of(text));
-    Ok(intact.map(|(_, text)| text.to_owned()))
-}
+use crate::state_file::StateFile;
 
 /// Returns whether `found` looks like a corrupt form of the id `original`: missing, truncated, extended or different in
 /// one character. A deliberate change would replace the whole id.
@@ -41,18 +25,16 @@ fn is_corrupted(original: Option<String>, found: Option<String>) -> bool {
 }
 
 impl MetaProperties {
-    /// Updates the backup of `meta.properties`. There is no fsync, because the next call rewrites a torn backup.
+    /// Updates the backup of `meta.properties`.
     ///
     /// # Errors
     /// An I/O error.
     pub fn write_copy(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
-        let path = directory.join(NAME);
         let text = self.to_text();
-        let content = format!("{}\n{text}", checksum_of(&text)).into_bytes();
-        if read_rebuildable(fs, &path)?.as_ref() == Some(&content) {
+        if StateFile::IDENTITY.read_text(fs, directory)?.as_ref() == Some(&text) {
             return Ok(());
         }
-        write_renamed(fs, &path, &content, false)
+        StateFile::IDENTITY.write(fs, directory, text.as_bytes())
     }
 
     /// Returns whether these properties look like a corrupt version of `original`.
@@ -72,7 +54,7 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
-        Ok(read_copy_text(&*self.fs, &self.path)?.and_then(|text| parse(&text).ok()))
+        Ok(StateFile::IDENTITY.read_text(&*self.fs, &self.path)?.and_then(|text| parse(&text).ok()))
     }
 
     /// Returns the shell command that writes these properties to `meta.properties`.

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use raftsman_log::{StateFile, StoredState};
 use raftsman_types::{Offset, StableSort};
 
 use crate::manager::Replicas;
@@ -28,9 +29,10 @@ const YIELD_FACTOR: u32 = 4;
 
 /// Loads a directory's scrub progress and publishes it for status reports. Called before the thread starts.
 pub(crate) fn load_progress(core: &Core, directory: &Directory) {
-    let stored = match directory.files.read_scrub_file() {
-        Ok(None) => Ok(ScrubProgress::never(core.wall_time())),
-        Ok(Some(bytes)) => ScrubProgress::decode(&bytes).ok_or_else(|| "its file is corrupt".to_owned()),
+    let stored = match StateFile::SCRUB.read(&**directory.files.file_system(), &directory.path, ScrubProgress::decode) {
+        Ok(StoredState::Intact(progress)) => Ok(progress),
+        Ok(StoredState::Missing) => Ok(ScrubProgress::never(core.wall_time())),
+        Ok(StoredState::Corrupt) => Err("its file is corrupt".to_owned()),
         Err(error) => Err(error.to_string()),
     };
     let progress = stored.unwrap_or_else(|error| {
@@ -181,7 +183,8 @@ impl<'a> Pass<'a> {
         if self.directory.is_offline() {
             return;
         }
-        if let Err(error) = self.directory.files.write_scrub_file(self.progress.encode().as_bytes()) {
+        let fs = &**self.directory.files.file_system();
+        if let Err(error) = StateFile::SCRUB.write(fs, &self.directory.path, self.progress.encode().as_bytes()) {
             tracing::warn!("after a restart, the scrub will repeat some segments: {error}");
         }
         self.core.scrubber.progress.lock().insert(self.directory.id, self.progress);

@@ -83,15 +83,14 @@ impl ScrubProgress {
 
     pub fn encode(&self) -> String {
         let (rank, offset) = self.cursor.map_or((-1, 0), |(rank, offset)| (i64::from(rank), offset));
-        let line = format!("{} {} {rank} {offset}", self.started.0, self.completed.map_or(-1, |time| time.0));
-        format!("{line} {}\n", crc32c(line.as_bytes()))
+        format!("{} {} {rank} {offset}", self.started.0, self.completed.map_or(-1, |time| time.0))
     }
 
     pub fn decode(bytes: &[u8]) -> Option<ScrubProgress> {
-        let (line, crc) = str::from_utf8(bytes).ok()?.trim_end().rsplit_once(' ')?;
+        let line = str::from_utf8(bytes).ok()?;
         let numbers: Vec<i64> = line.split(' ').map(|number| number.parse().ok()).collect::<Option<_>>()?;
         let [started, completed, rank, offset] = numbers[..] else { return None };
-        (crc.parse() == Ok(crc32c(line.as_bytes()))).then(|| ScrubProgress {
+        Some(ScrubProgress {
             started: WallTime(started),
             completed: (completed >= 0).then_some(WallTime(completed)),
             cursor: u32::try_from(rank).ok().map(|rank| (rank, offset)),
@@ -139,13 +138,10 @@ mod tests {
     }
 
     #[test]
-    fn stored_progress_is_read_back_unless_a_digit_has_changed() {
+    fn stored_progress_is_read_back() {
         let running = ScrubProgress { started: WallTime(5), completed: Some(WallTime(3)), cursor: Some((u32::MAX, 9)) };
         for progress in [running, ScrubProgress::never(WallTime(5))] {
-            let mut bytes = progress.encode().into_bytes();
-            assert_eq!(ScrubProgress::decode(&bytes), Some(progress));
-            bytes[0] ^= 1;
-            assert_eq!(ScrubProgress::decode(&bytes), None);
+            assert_eq!(ScrubProgress::decode(progress.encode().as_bytes()), Some(progress));
         }
     }
 
