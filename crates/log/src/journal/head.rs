@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::file::Generation;
+use super::generation::Generation;
 use crate::atomic_file::{move_marker, remove_if_exists};
 use crate::error::{IoContext, StorageError};
 use crate::fs::FileSystem;

@@ -12,6 +12,7 @@ mod deferred;
 mod file;
 mod format;
 mod frames;
+mod generation;
 mod head;
 mod replay;
 
@@ -27,9 +28,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use raftsman_records::Chunks;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use self::file::{Generation, JournalFile};
+use self::file::JournalFile;
 use self::format::{BLOCK_BYTES, Entry, OVERLAP_MARKER_BYTES, encode_frame, frame_bytes};
 use self::frames::{FrameCount, Frames};
+use self::generation::Generation;
 use self::head::Head;
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError, StorageError};

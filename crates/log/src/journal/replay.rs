@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use super::file::Generation;
 use super::format::{
     BLOCK_BYTES, Entry, FILLER, count_ignored_frames, decode_file, has_lost_frames, is_torn, length_of,
 };
+use super::generation::Generation;
 use super::head::Head;
 use crate::atomic_file::write_renamed;
 use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, quoted, unreadable};

@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use raftsman_types::{BudgetCharge, Counter, StateBudget};
 
+use super::counts::ProducerCounts;
 use super::state::ProducerState;
 
 /// The average memory for one producer in one log, including the free slots of the hash table.
@@ -19,26 +20,6 @@ pub const ESTABLISHED_PRODUCER_BYTES: usize = 256;
 
 /// The producers that a log may keep even if the budget is exhausted.
 const MIN_KEPT: ProducerCounts = ProducerCounts { new: 4, established: 8 };
-
-/// Numbers of producers without an open transaction.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ProducerCounts {
-    /// Producers that have written at most one batch to the log.
-    pub new: usize,
-    pub established: usize,
-}
-
-impl ProducerCounts {
-    /// Divides `capacity` between these producers. Established producers are entitled to three quarters, and either
-    /// kind may use what the other leaves.
-    pub(super) fn allowances(self, capacity: usize) -> ProducerCounts {
-        let for_new = capacity.div_ceil(4);
-        ProducerCounts {
-            new: capacity - self.established.min(capacity - for_new),
-            established: capacity - self.new.min(for_new),
-        }
-    }
-}
 
 /// The memory for producer state that the logs of a broker share.
 #[derive(Debug, Default)]

@@ -3,6 +3,7 @@
 
 mod active;
 mod budget;
+mod counts;
 mod entry;
 mod marker;
 mod snapshot;
@@ -11,7 +12,8 @@ mod unreplicated;
 
 pub use active::ActiveProducer;
 pub(crate) use budget::ProducerCharge;
-pub use budget::{ESTABLISHED_PRODUCER_BYTES, PRODUCER_BYTES, ProducerBudget, ProducerCounts};
+pub use budget::{ESTABLISHED_PRODUCER_BYTES, PRODUCER_BYTES, ProducerBudget};
+pub use counts::ProducerCounts;
 pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
 pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot, without_trailer};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType, NO_SEQUENCE};
 use raftsman_types::{CollectMap, Offset, ProducerEpoch, ProducerId, WallTime};
 
-use super::budget::ProducerCounts;
+use super::counts::ProducerCounts;
 use super::entry::{BATCHES_PER_PRODUCER, NOT_SEEN, ProducerEntry};
 use super::unreplicated::UnreplicatedTransactions;
 use crate::error::AppendError;

@@ -1,24 +1,14 @@
 //! Simulates bad sectors and pauses of the disk.
 
+use std::io;
 use std::ops::Range;
 use std::path::Path;
-use std::{fmt, io};
 
 use rustix::io::Errno;
 
 use super::MemoryFs;
+use super::pause::Pause;
 use super::state::FileContent;
-
-pub(super) struct Pause {
-    pub(super) at: u64,
-    pub(super) meanwhile: Box<dyn FnOnce() + Send>,
-}
-
-impl fmt::Debug for Pause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a pause at change {}", self.at)
-    }
-}
 
 impl MemoryFs {
     /// Makes reads of these bytes fail with `EIO`, until the file is replaced or truncated. An empty range ends the

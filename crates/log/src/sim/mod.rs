@@ -1,6 +1,7 @@
 mod coverage;
 mod fault;
 mod media;
+mod pause;
 mod state;
 mod write_back;
 

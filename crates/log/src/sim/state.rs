@@ -19,7 +19,7 @@ pub(super) struct FsState {
     pub(super) plan: Option<FaultPlan>,
     /// Whether the fault of the most recently injected `FaultPlan` has been triggered.
     pub(super) struck: bool,
-    pub(super) pause: Option<super::media::Pause>,
+    pub(super) pause: Option<super::pause::Pause>,
     pub(super) powerless: bool,
     /// The number of simulated crashes and kills so far. A handle is valid only while this number is the same as when
     /// the handle was opened.
