@@ -6,7 +6,7 @@
 //!
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
 //!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work),
-//!   `repair` (corrupt segments, which `corruption` lists).
+//!   `integrity` (scrubbing, repair and quarantine).
 //! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
 //!   the `moves` between log directories.
 //! - `partition`: a replica behind its lock, its records in object storage (`remote`), and `core`,
@@ -15,9 +15,9 @@
 //!   They reach replicas only through traits, which `partition` implements.
 //! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   `scrub`, `settings`, `metrics`, `metered_bucket`, `wakes`.
+//!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All modules are synchronous, except for `background::drivers`, `streams`, `repair` and the object storage
+//! All modules are synchronous, except for `background::drivers`, `streams`, repairs and the object storage
 //! operations. In a simulation, [`sim`] replaces `background::drivers` and `streams`, and returns the object storage
 //! operations as futures.
 //!
@@ -42,10 +42,10 @@ mod clock;
 mod config;
 mod consumer_lag;
 mod contact;
-mod corruption;
 mod description;
 mod disk;
 mod incidents;
+mod integrity;
 mod lasting_causes;
 mod manager;
 mod metered_bucket;
@@ -53,9 +53,7 @@ mod metrics;
 mod moves;
 mod partition;
 mod publish;
-mod repair;
 mod requests;
-mod scrub;
 mod settings;
 pub mod sim;
 mod startup;
@@ -72,14 +70,16 @@ pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig, StreamTimeouts};
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatOutcome;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
-pub use corruption::{Corruption, QuarantineEntry, RepairStatus};
 pub use description::{DirectoryDescription, DirectoryState};
+pub use integrity::findings::{Corruption, QuarantineEntry, RepairStatus};
+pub use integrity::repair::SkipOutcome;
+pub use integrity::scrub::keys::{HashedRecord, KeyScan};
+pub use integrity::scrub::verifying::{DirectoryScrub, ScrubStatus, Verified, VerifyProblem, VerifyStep};
 pub use lasting_causes::LastingCauses;
 pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
 pub use manager::moving::MoveReplicaError;
-pub use manager::verifying::{DirectoryScrub, ScrubStatus, Verified, VerifyProblem, VerifyStep};
 pub use metered_bucket::BucketTraffic;
 pub use metrics::{
     AssignedPartitions, BucketMeasures, CompactionBacklog, LedPartition, RemoteMeasures, ReplicaMeasures,
@@ -88,7 +88,6 @@ pub use metrics::{
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
 pub use raftsman_log::{RetentionHold, TransactionMarker};
 pub use raftsman_records::ConsumerLag;
-pub use repair::SkipOutcome;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
 pub use requests::mirror::{MirrorChange, MirrorLog};
@@ -97,7 +96,6 @@ pub use requests::read::{
 };
 pub use requests::rejected_batches::RejectedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
-pub use scrub::keys::{HashedRecord, KeyScan};
 pub use startup::replicas::OpenError;
 pub use streams::service::{LeaderStream, ReplicationService};
 pub use wakes::HeldWakes;

@@ -9,15 +9,16 @@ use raftsman_net::runtime::boxed;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, remote, scrubber, write_behind};
+use super::{cleaner, housekeeping, remote, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
+use crate::integrity::io::{RepairIo, TokioIo};
+use crate::integrity::scrub;
+use crate::integrity::scrub::schedule::ScrubSettings;
 use crate::manager::{Drivers, Replicas};
 use crate::partition::core::{Core, Directory, FetchStream};
 use crate::partition::isr_queue;
-use crate::repair::{RepairIo, TokioIo};
-use crate::scrub::schedule::ScrubSettings;
 use crate::streams::dialer;
 
 /// Runs the replicas' background work: flushes, compaction and housekeeping on OS threads, and network I/O in tokio
@@ -66,13 +67,13 @@ impl Drivers for Threads {
     fn start(&self, inner: &Arc<Replicas>) -> std::io::Result<()> {
         let isr_task = self.runtime.spawn(boxed(isr_queue::drive(Arc::clone(&inner.core))));
         let repair_task =
-            self.runtime.spawn(boxed(crate::repair::drive(Arc::clone(&inner.core), Arc::downgrade(inner))));
+            self.runtime.spawn(boxed(crate::integrity::repair::drive(Arc::clone(&inner.core), Arc::downgrade(inner))));
         let drive_remote = |shared| self.runtime.spawn(boxed(remote::drive(Arc::clone(&inner.core), shared)));
         let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task, repair_task]);
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         inner.core.scrubber.set_settings(ScrubSettings::of(&inner.core.image(), &inner.core.config));
         for directory in inner.directories.iter() {
-            scrubber::load_progress(&inner.core, directory);
+            scrub::periodic::load_progress(&inner.core, directory);
             self.start_directory(inner, directory)?;
         }
         let mut threads = self.threads.lock();
@@ -96,7 +97,7 @@ impl Drivers for Threads {
         };
         spawn("flusher", |core, directory, _| flusher::drive(core, directory))?;
         spawn("write-behind", |core, directory, inner| write_behind::drive(core, directory, inner))?;
-        spawn("log-scrubber", |core, directory, inner| scrubber::drive(core, directory, inner))
+        spawn("log-scrubber", |core, directory, inner| scrub::periodic::drive(core, directory, inner))
     }
 
     fn reconfigure_cleaner(&self, inner: &Arc<Replicas>, config: CleanerConfig) -> std::io::Result<()> {

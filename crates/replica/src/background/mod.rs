@@ -5,5 +5,4 @@ pub(crate) mod drivers;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod remote;
-mod scrubber;
 pub(crate) mod write_behind;

@@ -22,7 +22,7 @@ pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
 use crate::ReplicaManager;
 use crate::bookkeeping::lag_scans::Position;
 use crate::partition::Partition;
-use crate::publish::address_of;
+use crate::subscriptions::fetch_state::LeaderAddress;
 
 /// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the
 /// timeout that a broker uses when it asks a leader for consumer lag.
@@ -61,7 +61,7 @@ impl ReplicaManager {
         let own = self.consumer_lag_of(replicas);
         let others = elsewhere.iter().filter_map(|(leader, indexes)| {
             let asked: Vec<Position> = indexes.iter().map(|index| positions[*index]).collect();
-            let address = address_of(&image, *leader)?;
+            let address = LeaderAddress::of(&image, *leader)?;
             Some(async move { (indexes, remote::ask(&self.inner.core, *leader, &address, &asked).await) })
         });
         let (own, others) = tokio::join!(own, join_all(others));

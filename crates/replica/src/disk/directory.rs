@@ -13,13 +13,13 @@ use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartit
 use crate::disk::flush_queue::FlushQueue;
 use crate::disk::generation::Generation;
 use crate::disk::kept::KeptReplicas;
-use crate::disk::quarantine::Quarantine;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
 use crate::disk::writers::Writers;
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
+use crate::integrity::quarantine::entries::Quarantine;
 use crate::settings::DeletionPermit;
 use crate::{AppendError, ReplicaConfig};
 

@@ -7,7 +7,6 @@ pub(crate) mod flush_queue;
 pub(crate) mod generation;
 pub(crate) mod kept;
 pub(crate) mod log_memory;
-pub(crate) mod quarantine;
 pub(crate) mod retired;
 pub(crate) mod space;
 pub(crate) mod turn_schedule;

@@ -1,4 +1,4 @@
-//! The steps of a segment repair that access the replica's state. `crate::repair` drives the repair.
+//! The steps of a segment repair that access the replica's state. `crate::integrity::repair` drives the repair.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -58,7 +58,7 @@ impl ReplicaManager {
 
     /// Closes replicas and renames their directories, so that the topics can be undeleted. A replica is deleted instead
     /// if it cannot be flushed for lack of disk space or file descriptors.
-    pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
+    pub(crate) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let mut replicas = replicas.peekable();
         if replicas.peek().is_none() {
             return;
@@ -198,7 +198,7 @@ impl ReplicaManager {
     /// Compares the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes those that can
     /// no longer be undeleted. If the image lists this broker as holding a deleted partition whose files are missing,
     /// adds the partition to `files_lost`, to be reported to the controller.
-    pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
+    pub(crate) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {
             let state = image.deleted_partition(*at).or(image.partition(*at));

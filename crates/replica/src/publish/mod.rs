@@ -8,10 +8,8 @@ mod abandoned;
 mod creating;
 mod isr_changes;
 mod keeping;
-mod quarantining;
 mod reconfiguring;
 mod removing;
-mod unreadable;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -133,7 +131,7 @@ impl ReplicaManager {
             self.inner.numbered_stream(*peer, 0);
         }
         for stream in self.inner.streams.lock().values() {
-            if let Some(address) = address_of(image, stream.leader) {
+            if let Some(address) = LeaderAddress::of(image, stream.leader) {
                 stream.set_address(address);
             }
             stream.watch(core.watched_epoch(stream.leader));
@@ -175,7 +173,7 @@ impl ReplicaManager {
         assigned
     }
 
-    fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
+    pub(crate) fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
         self.delete_moved(affected.iter().copied(), image);
         self.revive(affected, image);
         for at in affected {
@@ -216,7 +214,7 @@ impl ReplicaManager {
             }
             Some(leader) => {
                 let stream = self.inner.stream(leader, at);
-                if let Some(address) = address_of(image, leader) {
+                if let Some(address) = LeaderAddress::of(image, leader) {
                     stream.set_address(address);
                 }
                 if !partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream) {
@@ -233,11 +231,6 @@ impl ReplicaManager {
             }
         }
     }
-}
-
-pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<LeaderAddress> {
-    let listener = image.broker(broker)?.inter_broker()?;
-    Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
 }
 
 /// Returns the partition's durability under the current settings. Do not confuse it with `PartitionImage::durability`,

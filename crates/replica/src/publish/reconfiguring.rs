@@ -8,8 +8,8 @@ use raftsman_settings::{TopicConfig, node, topic};
 use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
+use crate::integrity::scrub::schedule::ScrubSettings;
 use crate::partition::Partition;
-use crate::scrub::schedule::ScrubSettings;
 use crate::settings::CurrentImage;
 use crate::subscriptions::spread::stream_count;
 

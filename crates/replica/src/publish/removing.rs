@@ -174,7 +174,7 @@ impl ReplicaManager {
     }
 
     /// Closes the given replicas and returns them. Ignores any that are not on this broker.
-    pub(super) fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
+    pub(crate) fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
         let end = |at| {
             self.inner.end_move(at);
             let partition = self.inner.partitions.write().remove(&at)?;

@@ -176,7 +176,8 @@ impl SteppedReplicas {
         let manager = ReplicaManager::open_in(drivers, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
         let turns = manager.inner.directories.iter().map(|_| None).collect();
-        let repair_task = Box::pin(crate::repair::drive(Arc::clone(manager.core()), Arc::downgrade(&manager.inner)));
+        let repair_task =
+            Box::pin(crate::integrity::repair::drive(Arc::clone(manager.core()), Arc::downgrade(&manager.inner)));
         Ok(SteppedReplicas { manager, housekeeping, cleaner, turns, repair_task, repair_requests })
     }
 

@@ -12,10 +12,10 @@ use tokio::sync::oneshot;
 
 use super::SteppedReplicas;
 use crate::BoxFuture;
+use crate::integrity::io::{Connection, RepairIo};
 use crate::manager::Drivers;
 use crate::partition::ScrubError;
 use crate::partition::core::Core;
-use crate::repair::{Connection, RepairIo};
 
 /// Something that the repair task waits for.
 pub enum RepairRequest {

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use raftsman_metadata::MetadataImage;
 use raftsman_replication::{Allowances, PeerLink};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerEpoch, MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition};
 
 /// The maximum number of new subscriptions in one frame. The rest wait for the next frame.
 const MAX_PER_FRAME: usize = 1000;
@@ -15,6 +16,13 @@ const MAX_PER_FRAME: usize = 1000;
 pub(crate) struct LeaderAddress {
     pub host: Arc<str>,
     pub port: u16,
+}
+
+impl LeaderAddress {
+    pub fn of(image: &MetadataImage, broker: BrokerId) -> Option<LeaderAddress> {
+        let listener = image.broker(broker)?.inter_broker()?;
+        Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
+    }
 }
 
 pub(super) struct FetchStreamState<R> {

@@ -17,7 +17,15 @@ const LOGGERS: &[(&str, &[&str])] = &[
     ("kafka.cluster.Partition", &["raftsman_replica::partition"]),
     ("kafka.cluster.Replica", &["raftsman_replication"]),
     ("kafka.log.LogCleaner", &["raftsman_replica::background::cleaner", "raftsman_log::compaction"]),
-    ("kafka.log.LogManager", &["raftsman_log", "raftsman_replica::disk", "raftsman_replica::startup"]),
+    (
+        "kafka.log.LogManager",
+        &[
+            "raftsman_log",
+            "raftsman_replica::disk",
+            "raftsman_replica::integrity::quarantine",
+            "raftsman_replica::startup",
+        ],
+    ),
     ("kafka.network.SocketServer", &["raftsman_net"]),
     ("kafka.server.BrokerLifecycleManager", &["raftsman_broker::cluster"]),
     ("kafka.server.ControllerServer", &["raftsman_controller"]),

@@ -1,17 +1,15 @@
 //! Repairs corrupt segments, one at a time.
 //!
-//! A failed read, a compaction or the scrubber reports a corrupt segment to the `corruption` module. An [`attempt`]
-//! scans the segment, and fetches the missing offsets from other replicas ([`peers`]) or from object storage. The old
-//! segment is replaced only when the new one is complete and verified. [`quarantine`] deletes quarantined files when
-//! they expire, and [`trimming`] when the disk needs their space. [`objects`] repairs tiered storage.
+//! An [`attempt`] scans a reported segment, and fetches the missing offsets from other replicas or from object storage.
+//! The old segment is replaced only when the new one is complete and verified. If that is impossible, the replica
+//! leaves the ISR ([`recopy`]) and is copied again ([`replacing`]). [`unreadable`] retries replicas that could not be
+//! opened, and [`objects`] repairs tiered storage. The same task also reviews the quarantine.
 
 mod attempt;
-mod io;
 mod objects;
-mod peers;
-mod quarantine;
 mod recopy;
-mod trimming;
+mod replacing;
+mod unreadable;
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;
@@ -20,11 +18,10 @@ use std::sync::{Arc, Weak};
 use raftsman_types::{Offset, TopicIdPartition};
 
 use self::attempt::Attempt;
-pub(crate) use self::io::{RepairIo, TokioIo};
-pub(crate) use self::peers::Connection;
 use crate::ReplicaManager;
 use crate::bookkeeping::absent::Reopening;
-use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
+use crate::integrity::findings::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
+use crate::integrity::io::RepairIo;
 use crate::manager::Replicas;
 use crate::partition::core::Core;
 

@@ -17,7 +17,7 @@ use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// Moves a closed replica's directory into quarantine. Returns whether the move succeeded, which frees `path`.
-    pub(super) fn quarantine_replica(
+    pub(crate) fn quarantine_replica(
         &self,
         directory: &Arc<Directory>,
         at: TopicIdPartition,
@@ -35,7 +35,7 @@ impl ReplicaManager {
 
     /// Opens a corrupt replica that has lost the end of its log, if an unclean election has made it
     /// the leader. The normal repair process then restores or skips the missing offsets.
-    pub(super) fn open_elected(
+    pub(crate) fn open_elected(
         &self,
         name: &TopicPartition,
         at: TopicIdPartition,

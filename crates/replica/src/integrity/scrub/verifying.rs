@@ -11,10 +11,10 @@ use raftsman_records::{BatchHeader, crc32c, split_batches};
 use raftsman_tiering::Examined;
 use raftsman_types::{Offset, TopicIdPartition};
 
+use super::aborted::AbortedFilter;
+use super::keys::{HashedRecord, KeyScan};
+use super::pacer::Pacer;
 use crate::partition::{ConsumerView, LogExtent, Partition, ScrubError};
-use crate::scrub::aborted::AbortedFilter;
-use crate::scrub::keys::{HashedRecord, KeyScan};
-use crate::scrub::pacer::Pacer;
 use crate::{Corruption, RepairStatus, ReplicaManager};
 
 /// The time budget of one `verify` call. When it is used up, the call finishes its current segment and returns.

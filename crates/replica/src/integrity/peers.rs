@@ -6,22 +6,15 @@ use std::time::Duration;
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, salvage};
 use raftsman_rpc::replica as pb;
-use raftsman_rpc::replica::replication_client::ReplicationClient;
 use raftsman_rpc::{id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, Offset, TopicId, TopicIdPartition};
-use tonic::transport::Channel;
-use tonic::{Code, Status};
+use tonic::Status;
 
-use crate::partition::core::Core;
-use crate::publish::address_of;
+use super::io::{Connection, NOT_RUNNING, PAGE_BYTES};
 use crate::{FetchError, ReplicaManager};
 
-/// The maximum size of a `ReadRange` response. The last batch may exceed it.
-pub(super) const PAGE_BYTES: usize = 4 << 20;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout of a `ReadRange` call. It is long because the other broker may have to read a whole segment.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-const NOT_RUNNING: &str = "it is not running";
 
 pub(super) struct RangeResponse {
     pub copy: Option<CopiedRange>,
@@ -67,43 +60,6 @@ impl Peer<'_> {
             is_intact: reply.is_intact,
             log_start: reply.log_start_offset,
         })
-    }
-}
-
-/// A gRPC connection to one broker. It connects on first use.
-#[derive(Default)]
-pub(crate) struct Connection {
-    client: Option<ReplicationClient<Channel>>,
-}
-
-impl Connection {
-    pub(super) async fn read_range(
-        &mut self,
-        core: &Core,
-        request: pb::ReadRangeRequest,
-    ) -> Result<pb::ReadRangeReply, String> {
-        let reply = self.connect(core, BrokerId(request.broker_id)).await?.read_range(request).await;
-        reply.map(tonic::Response::into_inner).map_err(|status| match status.code() {
-            Code::Unimplemented => "it has to be upgraded first".to_owned(),
-            _ => format!("it cannot be read: {}", status.message()),
-        })
-    }
-
-    async fn connect(&mut self, core: &Core, id: BrokerId) -> Result<ReplicationClient<Channel>, String> {
-        if let Some(client) = &self.client {
-            return Ok(client.clone());
-        }
-        let config = &core.config;
-        let address = address_of(&core.image(), id).ok_or(NOT_RUNNING)?;
-        let failed =
-            |error: tonic::transport::Error| format!("it is unreachable: {}", raftsman_net::root_cause(&error));
-        let channel = raftsman_net::endpoint(&raftsman_net::join_host_port(&address.host, address.port))
-            .map_err(failed)?
-            .connect_with_connector(raftsman_net::connector(CONNECT_TIMEOUT, config.inter_broker_security.clone()))
-            .await
-            .map_err(failed)?;
-        let client = ReplicationClient::new(channel).max_decoding_message_size(2 * PAGE_BYTES + config.max_batch_bytes);
-        Ok(self.client.insert(client).clone())
     }
 }
 

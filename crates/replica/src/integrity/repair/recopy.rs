@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{BrokerId, ErrorCode};
 
-use crate::corruption::Obstacle;
+use crate::integrity::findings::Obstacle;
 use crate::partition::Partition;
 use crate::{IsrChange, ReplicaManager};
 

@@ -8,10 +8,11 @@ use std::sync::{Arc, Weak};
 use raftsman_tiering::{Examined, ObjectRepair};
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
-use super::peers::Peer;
-use super::{RepairIo, SkipOutcome};
+use super::SkipOutcome;
 use crate::ReplicaManager;
-use crate::corruption::{Corruption, Obstacle, list_ranges};
+use crate::integrity::findings::{Corruption, Obstacle, list_ranges};
+use crate::integrity::io::RepairIo;
+use crate::integrity::peers::Peer;
 use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Core;

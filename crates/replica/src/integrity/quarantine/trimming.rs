@@ -12,9 +12,10 @@ use raftsman_log::dir::{QuarantineKind, Quarantined};
 use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
 
-use super::peers::{PAGE_BYTES, Peer, RangeResponse};
+use super::entries::{Entry, size_of_entry};
 use crate::ReplicaManager;
-use crate::disk::quarantine::{Entry, size_of_entry};
+use crate::integrity::io::PAGE_BYTES;
+use crate::integrity::peers::{Peer, RangeResponse};
 use crate::partition::core::Directory;
 
 /// The minimum time until records that the leader lacked, or whose comparison keeps failing, are compared again.
@@ -24,7 +25,7 @@ const BACKOFF_FACTOR: u32 = 10;
 
 impl ReplicaManager {
     /// Compares one segment of each entry whose space is needed. Returns whether more can be done immediately.
-    pub(super) async fn trim_quarantine(&self) -> bool {
+    pub(crate) async fn trim_quarantine(&self) -> bool {
         let core = &self.inner.core;
         let manager = self.clone();
         let mut has_more = false;

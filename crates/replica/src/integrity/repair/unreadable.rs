@@ -22,12 +22,12 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 const BACKOFF_FACTOR: u32 = 30;
 
 impl ReplicaManager {
-    pub(super) fn is_unreadable(&self, at: TopicIdPartition) -> bool {
+    pub(crate) fn is_unreadable(&self, at: TopicIdPartition) -> bool {
         self.inner.corrupt.lock().get(&at).is_some_and(|replica| replica.reopening().is_some())
     }
 
     /// Keeps trying to open an undeleted replica.
-    pub(super) fn reopen_later(
+    pub(crate) fn reopen_later(
         &self,
         directory: &Arc<Directory>,
         name: TopicPartition,
@@ -51,7 +51,7 @@ impl ReplicaManager {
 
     /// Names an unreadable replica's directory after its topic ID, because another topic has taken its name. Returns
     /// whether the old path is free.
-    pub(super) fn rename_unreadable(&self, at: TopicIdPartition, replica: CorruptReplica) -> bool {
+    pub(crate) fn rename_unreadable(&self, at: TopicIdPartition, replica: CorruptReplica) -> bool {
         let directory = &replica.directory;
         let topic = format!("unreadable_{:032x}", u128::from_be_bytes(at.topic_id.0.0));
         let name = TopicPartition { topic: topic.into(), partition: at.partition };

@@ -12,9 +12,10 @@ use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, StableSort};
 
-use super::peers::{PAGE_BYTES, Peer};
 use crate::ReplicaManager;
-use crate::corruption::{Obstacle, SegmentKey, fails_widely};
+use crate::integrity::findings::{Obstacle, SegmentKey, fails_widely};
+use crate::integrity::io::PAGE_BYTES;
+use crate::integrity::peers::Peer;
 use crate::partition::Partition;
 
 /// How many attempts, or about five minutes, a leader waits for an intact successor before it uses batches that were

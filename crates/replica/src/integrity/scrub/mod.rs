@@ -1,11 +1,12 @@
-//! The scrubber state that is shared between threads. `background::scrubber` runs the periodic
-//! passes, and `manager::verifying` runs the passes that an operator requests. Both use
-//! `partition::scrubbing`.
+//! The scrubber state that is shared between threads. [`periodic`] runs the scheduled passes, and [`verifying`] those
+//! that an operator requests. Both use `partition::scrubbing`.
 
-pub(crate) mod aborted;
+mod aborted;
 pub(crate) mod keys;
-pub(crate) mod pacer;
+mod pacer;
+pub(crate) mod periodic;
 pub(crate) mod schedule;
+pub(crate) mod verifying;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use raftsman_log::{StateFile, StoredState};
 use raftsman_types::{Offset, StableSort};
 
+use super::pacer::{Pacer, SEGMENT_COST_BYTES};
+use super::schedule::{ScrubProgress, rank};
 use crate::manager::Replicas;
 use crate::partition::core::{Core, Directory};
 use crate::partition::{Partition, ScrubError};
-use crate::scrub::pacer::{Pacer, SEGMENT_COST_BYTES};
-use crate::scrub::schedule::{ScrubProgress, rank};
 
 /// The delay after startup before scrubbing begins, because a restarted broker needs its disk bandwidth to catch up
 /// with its leaders. Capped at the scrub interval.

@@ -9,9 +9,9 @@ use raftsman_log::{BatchPage, PagePosition, StorageError, last_salvageable_batch
 use raftsman_settings::node;
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
+use super::entries::{Entry, reason};
 use crate::ReplicaManager;
-use crate::corruption::QuarantineEntry;
-use crate::disk::quarantine::{Entry, reason};
+use crate::integrity::findings::QuarantineEntry;
 use crate::partition::core::Directory;
 
 /// How often quarantined files are checked for expiry.
@@ -27,7 +27,7 @@ impl ReplicaManager {
     }
 
     /// How often the quarantine has to be reviewed. `None` if it is empty.
-    pub(super) fn review_interval(&self) -> Option<Duration> {
+    pub(crate) fn review_interval(&self) -> Option<Duration> {
         self.quarantined()
             .map(|(_, entry)| if entry.awaits_replacement() { COPY_INTERVAL } else { EXPIRY_INTERVAL })
             .min()
