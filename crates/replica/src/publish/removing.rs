@@ -140,7 +140,7 @@ impl ReplicaManager {
 
     /// Whether the replica can be replaced with an empty one. It must still be this broker's current replica, be online
     /// and idle, and satisfy [`Partition::is_replaceable`].
-    pub(super) fn is_ready_for_replacement(&self, replica: &Arc<Partition>) -> bool {
+    pub(crate) fn is_ready_for_replacement(&self, replica: &Arc<Partition>) -> bool {
         self.partition(replica.at).is_some_and(|present| Arc::ptr_eq(&present, replica))
             && !replica.directory().is_offline()
             && replica.snapshot().role == ReplicaRole::Idle

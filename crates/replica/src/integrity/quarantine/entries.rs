@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory, QuarantineKind, Quarantined};
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
 
-use super::retired::RetiredReplicas;
+use crate::disk::retired::RetiredReplicas;
 
 const MAX_QUICK_RETRIES: u32 = 10;
 
