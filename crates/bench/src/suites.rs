@@ -8,10 +8,11 @@ use raftsman_testkit::raftsman_binary;
 use crate::processes::subcommand;
 use crate::report::Result;
 
-const HEADLINE: [&str; 7] = [
+const HEADLINE: [&str; 8] = [
     "floor",
     "versus large json --systems raftsman,kafka --replicas 1 --rounds 2 --records 1000000",
     "versus load --systems raftsman --rounds 1 --seconds 10 --warm-up 5 --rates 100,5000,20000,50000",
+    "versus idle --systems raftsman,kafka --rounds 2 --seconds 5 --warm-up 10",
     "failover",
     "counts",
     "temporary",
