@@ -126,8 +126,10 @@ fn settings_are_checked_without_a_start() {
     let listeners = format!("listeners=A://{}\ninter.broker.listener.name=A", taken.local_addr().unwrap());
     let file = format!("{listeners}\nlistener.security.protocol.map=A:PLAINTEXT\nlog.dirs=data\nlog.retention.hrs=1");
     std::fs::write(directory.path().join("file"), file).expect("a file can be written");
+    let health_clash = format!("health.listener=:{}", taken.local_addr().unwrap().port());
     for (setting, is_valid, words) in [
         ("num.partitions=2", true, "did you mean log.retention.hours?"),
+        (health_clash.as_str(), true, "health.listener and listeners both use port"),
         ("log.retention.hours=7d", false, "an integer"),
         ("listener.security.protocol.map=A:SSL", false, "ssl.keystore"),
         ("backup.interval.ms=60000", false, "needs a bucket"),

@@ -64,8 +64,8 @@ fn check(arguments: &ServerArguments) -> ExitCode {
 /// Fails if the settings would keep the node from starting. Must not be called in an asynchronous runtime.
 pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
     let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
-    let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
-    raftsman_server::check_settings(&config)?;
+    let (config, mut warnings) = ServerConfig::load(path, overrides, process_environment())?;
+    warnings.extend(raftsman_server::check_settings(&config)?);
     Ok(warnings)
 }
 
