@@ -5,6 +5,7 @@
 //! update that has to replace that node would wait forever.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -14,8 +15,19 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 use crate::console::query::Query;
 use crate::health::{self, NodeHandles};
 
+type QuorumLossCheck = Box<dyn Fn() -> bool + Send + Sync>;
+
+static QUORUM_LOSS_CHECK: OnceLock<QuorumLossCheck> = OnceLock::new();
+
+/// Sets, once for the process, how `/in-sync?limit=N` learns that most controllers are down. The node itself cannot
+/// distinguish that from its own network partition. `check` must not block.
+pub fn set_quorum_loss_check(check: QuorumLossCheck) {
+    QUORUM_LOSS_CHECK.get_or_init(|| check);
+}
+
 /// With `?limit=N`, only the N brokers with the highest IDs fail for being behind. Two are enough to block every
-/// eviction, and the others keep a Kubernetes Service from losing all its endpoints.
+/// eviction, and the others keep a Kubernetes Service from losing all its endpoints. For the same reason, the
+/// probe then equals `/ready` while most controllers are known to be down.
 pub(crate) async fn in_sync(State(node): State<NodeHandles>, query: Query) -> (StatusCode, String) {
     let Ok(limit @ (None | Some(1..))) = query.number::<usize>("limit") else {
         return (StatusCode::BAD_REQUEST, "limit must be an integer, 1 or more\n".to_owned());
@@ -28,7 +40,12 @@ pub(crate) async fn in_sync(State(node): State<NodeHandles>, query: Query) -> (S
 }
 
 fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
-    if node.measured.controller.as_ref().is_some_and(|controller| !controller.has_leader()) {
+    let lacks_leader = node.measured.controller.as_ref().is_some_and(|controller| !controller.has_leader());
+    let lacks_contact = node.measured.broker.as_ref().is_some_and(|it| lacks_leader || !it.replicas.is_in_contact());
+    if lacks_contact && limit.is_some() && QUORUM_LOSS_CHECK.get().is_some_and(|is_lost| is_lost()) {
+        return None;
+    }
+    if lacks_leader {
         return Some("the controller has no contact with a leader of the quorum".to_owned());
     }
     let broker = node.measured.broker.as_ref()?;

@@ -20,6 +20,7 @@ mod uploads;
 
 pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
+pub use in_sync::set_quorum_loss_check;
 pub use listeners::{HttpThread, serve_health};
 pub use memory::limit_memory;
 pub use metrics::Measured;

@@ -43,7 +43,7 @@ pub use initial_controllers::store_initial_controllers;
 pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
 pub use raftsman_config::{ConfigError, ServerConfig, Warning};
-pub use raftsman_http::Status;
+pub use raftsman_http::{Status, set_quorum_loss_check};
 pub use reform::{PartitionsAtRisk, ReformPlan, reform_quorum};
 pub use server::{Server, ServerHandle, StartError};
 pub use users::store_initial_users;

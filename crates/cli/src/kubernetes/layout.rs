@@ -67,7 +67,7 @@ impl Layout {
         format!("{}.{}:{port}", self.pod_name(member), self.domain)
     }
 
-    fn voting_members(&self) -> impl Iterator<Item = Member> {
+    pub fn voting_members(&self) -> impl Iterator<Item = Member> {
         (0..self.controllers).map(|index| self.member(self.dedicated_controllers, index))
     }
 

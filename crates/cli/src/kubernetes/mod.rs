@@ -1,7 +1,8 @@
 //! `raftsman kubernetes`: what the pods of the Helm chart in `deploy/helm/raftsman` run.
 //!
 //! Reading order: [`layout`] (names and ports), [`node`] (a pod's own settings), then the hooks
-//! [`before_upgrade`] and [`after_upgrade`], which share [`release`]. [`rollout`] decides whether pods may restart.
+//! [`before_upgrade`] and [`after_upgrade`], which share [`release`]. [`rollout`] decides whether pods may restart,
+//! and [`quorum_loss`] keeps brokers ready without a quorum.
 
 mod after_upgrade;
 mod api;
@@ -9,6 +10,7 @@ mod before_upgrade;
 mod growth;
 mod layout;
 mod node;
+mod quorum_loss;
 mod release;
 mod replace_down;
 mod rollout;

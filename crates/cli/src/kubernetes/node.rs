@@ -11,9 +11,9 @@ use raftsman_settings::{listener, node};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::block_on;
 
-use super::api;
 use super::layout::{CLIENTS_PORT, CONTROLLER_PORT, EXTERNAL_PORT, Layout, Member, NODES_PORT};
 use super::users::Users;
+use super::{api, quorum_loss};
 use crate::server::{self, ServerArguments};
 
 #[derive(Debug, Args)]
@@ -55,6 +55,7 @@ pub fn run(arguments: &NodeArguments, log_level: Option<&str>) -> Result<ExitCod
     if let Some((machine, label)) = arguments.machine.as_ref().zip(arguments.rack_label.as_ref()) {
         node.overrides.push((node::BROKER_RACK.name().to_owned(), rack(machine, label)?));
     }
+    quorum_loss::install_check(layout, arguments.member()?);
     Ok(server::run(&node, log_level))
 }
 
