@@ -81,7 +81,11 @@ fn each_pod_has_its_own_settings_and_the_hook_gets_the_new_ones() {
                   extraVolumes[0].name=v,extraVolumes[0].secret.secretName=s";
     let show = |file: &str| render(&format!("--set '{values}' --show-only templates/{file}.yaml")).unwrap();
     let (pods, hook) = (show("statefulset"), show("before-upgrade"));
-    assert!(!pods.contains("configMap") && !pods.contains("optional"));
+    assert!(!pods.contains(r#""optional":true"#));
+    assert_has(&hook, "--properties=/etc/raftsman-pod/server.properties");
+    // Scripts and patches for 0.3.0 may refer to these names.
+    assert_has(&hook, "- name: before-upgrade\n");
+    assert_has(&pods, "checksum/config: ");
     assert!([&pods, &hook].iter().all(|text| text.contains("log.retention.hours=7d")));
     assert_eq!(hook.matches(r#""optional":true"#).count(), 2, "a missing Secret must not hold up the hook");
     let revision = pods.split_once("raftsman/revision: \"").unwrap().1.split('"').next().unwrap();

@@ -3,6 +3,7 @@
 
 mod chart;
 mod closed;
+mod config_map;
 mod open;
 mod production;
 mod rig;

@@ -103,6 +103,9 @@ fn old_pods_survive_an_unchecked_typo() {
     wait_until("the new pod to fail", WAIT_TIMEOUT, || {
         try_run("sleep 1; kubectl logs kafka-2").is_ok_and(|log| log.contains("log.retention.hours=7d"))
     });
+    wait_until("the ConfigMap to reach an old pod", WAIT_TIMEOUT, || {
+        run("sleep 1; kubectl exec kafka-1 -- cat /etc/raftsman/server.properties").contains("=7d")
+    });
     signal("kafka-1", "KILL");
     run("kubectl wait --for jsonpath={.status.containerStatuses[0].restartCount}=1 pod/kafka-1 --timeout 2m");
     run("kubectl wait --for condition=Ready pod/kafka-0 pod/kafka-1 --timeout 2m");
@@ -128,6 +131,59 @@ fn an_override_repairs_a_cluster_that_is_down() {
     wait_until_ready();
 }
 
+#[test]
+#[ignore = "long: starts a Kubernetes"]
+fn the_config_map_can_be_edited_and_the_service_outlasts_the_quorum() {
+    in_kubernetes(|| {
+        install("config.num.partitions=2");
+        run("kubectl get configmap kafka -o yaml | sed s/num.partitions=2/num.partitions=5/ | kubectl replace -f -");
+        run("kubectl delete pod kafka-2 && kubectl wait --for create pod/kafka-2");
+        run("kubectl wait --for condition=Ready pod/kafka-2 --timeout 2m");
+        let tool =
+            |line: &str| try_run(&format!("timeout 60 \"$RAFTSMAN_BINARY\" {line} --bootstrap-server {SERVICE}:9092"));
+        assert_has(&tool("kafka-configs --describe --all --broker 2").unwrap(), "num.partitions=5");
+        Tools::at(access()).create_topic("orders", 3, 3);
+        tool("kafka-topics --create --topic single --replica-assignment 2").unwrap();
+        tool("kafka-console-producer --topic single <<<record").unwrap();
+
+        // Pod 2 still reaches Kubernetes, but no other node.
+        let addresses = of_pods(".status.podIP");
+        let route = |verb: &str| {
+            let namespace =
+                "$(for it in /run/netns/*; do nsenter --net=$it ip -o address show to $own | sed s,.*,$it,; done)";
+            for peer in &addresses[..2] {
+                run(&format!("own={}; nsenter --net={namespace} ip route {verb} blackhole {peer}", addresses[2]));
+            }
+        };
+        route("add");
+        assert_readiness_settles("True True False");
+        assert!(!may_evict("kafka-0"));
+        route("delete");
+        wait_until_ready();
+
+        run("kubectl cordon machine && kubectl delete pod kafka-0 kafka-1 --grace-period 1");
+        // Pending pods have no such condition.
+        assert_readiness_settles("True");
+        assert!(!may_evict("kafka-2"));
+        let records = tool("kafka-console-consumer --topic single --partition 0 --offset 0 --max-messages 1");
+        assert_eq!(records.unwrap(), "record\n");
+        run("kubectl uncordon machine");
+        wait_until_ready();
+    });
+}
+
+/// Waits for these conditions `Ready` of the pods, and checks that they outlast a broker's session.
+fn assert_readiness_settles(expected: &str) {
+    let readiness = || {
+        std::thread::sleep(Duration::from_secs(1));
+        of_pods(r#".status.conditions[?(@.type=="Ready")].status"#).join(" ")
+    };
+    wait_until(expected, WAIT_TIMEOUT, || readiness() == expected);
+    for _ in 0..20 {
+        assert_eq!(readiness(), expected);
+    }
+}
+
 /// Also a benchmark: it prints for how long each rollout has held up a write.
 #[test]
 #[ignore = "long: builds a release and starts a Kubernetes"]
@@ -142,7 +198,7 @@ fn the_released_chart_is_upgraded_behind_a_dns_cache() {
             let topic = format!("orders-{partitions}");
             let load = start_load_on(&access(), &topic);
             try_upgrade(&format!("--set config.num.partitions={partitions}")).unwrap();
-            assert_eq!(settings() == before, partitions == 2, "old pods keep their ConfigMap");
+            assert_eq!(settings().ends_with(&before), partitions == 2, "old pods keep their ConfigMap");
             wait_until_ready();
             let tools = Tools::at(access());
             tools.wait_for_partitions("the preferred leaders", &topic, |it| it.leader == it.replicas.first().copied());

@@ -34,7 +34,7 @@
 {{- $rackLabel := and $isBroker .Values.rackLabel -}}
 spec:
   serviceAccountName: {{ $name }}
-  automountServiceAccountToken: {{ not (empty $rackLabel) }}
+  automountServiceAccountToken: {{ not (empty (or $rackLabel (and $isBroker (include "raftsman.readsControllerPods" .)))) }}
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
   {{- include "raftsman.pod" . | nindent 2 }}
   {{- with .Values.topologySpreadConstraints }}
@@ -73,7 +73,7 @@ spec:
   {{- end }}
   containers:
     - name: raftsman
-      command: [/usr/local/bin/raftsman, kubernetes, node, /etc/raftsman/server.properties]
+      command: [/bin/bash, -ec, {{ .Files.Get "files/start.sh" | replace "\r" "" | toJson }}, start]
       args:
         - --pod=$(POD_NAME)
         {{- include "raftsman.layout" . | nindent 8 }}
@@ -91,12 +91,14 @@ spec:
         {{- range $port, $number := include "raftsman.ports" . | fromYaml }}
         - {name: {{ $port }}, containerPort: {{ $number }}}
         {{- end }}
+        {{- end }}
+        - {name: controller, containerPort: 9093}
+        {{- if $isBroker }}
         - {name: nodes, containerPort: 9094}
         {{- if .Values.external.enabled }}
         - {name: external, containerPort: 9095}
         {{- end }}
         {{- end }}
-        - {name: controller, containerPort: 9093}
         - {name: metrics, containerPort: 8080}
       # An hour, to wait for the other controllers or to check large logs after a crash.
       startupProbe:
@@ -131,6 +133,7 @@ spec:
 metadata:
   labels: {{ merge dict $selector (.Values.podLabels | default dict) | toJson }}
   annotations:
+    checksum/config: {{ include "raftsman.serverProperties" . | sha256sum | quote }}
     {{- with .Values.podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -53,17 +53,20 @@ securityContext:
   capabilities: {drop: [ALL]}
 volumeMounts:
   - {name: config, mountPath: /etc/raftsman, readOnly: true}
+  - {name: pod-config, mountPath: /etc/raftsman-pod, readOnly: true}
   {{- range $name, $_ := include "raftsman.secrets" . | fromJson }}
   - {name: {{ $name }}, mountPath: /etc/secrets/{{ $name }}, readOnly: true}
   {{- end }}
 {{- end }}
 
-{{/* Takes the context, and whether the pod starts if a Secret is missing. */}}
+{{/* Takes the context, and whether the pod starts if the ConfigMap or a Secret is missing. */}}
 {{- define "raftsman.volumes" -}}
 - name: config
+  configMap: {name: {{ include "raftsman.name" (first .) }}, optional: {{ last . }}}
+- name: pod-config
   downwardAPI:
     items:
-      {{- range list "server.properties" "admin.properties" }}
+      {{- range list "server.properties" "revision" }}
       - {path: {{ . }}, fieldRef: {fieldPath: "metadata.annotations['raftsman/{{ . }}']"}}
       {{- end }}
 {{- range $name, $secret := include "raftsman.secrets" (first .) | fromJson }}
@@ -90,7 +93,7 @@ volumeMounts:
 {{/*
 A Job that runs `raftsman` with the words `command` and `arguments`. It takes root and name, and optionally hooks, weight,
 retries, env, volumes, mounts, and an account if it asks Kubernetes.
-Before an upgrade its Secrets are optional, because Argo CD runs such hooks before the first installation, too.
+Before an upgrade its volumes are optional, because Argo CD runs such hooks before the first installation, too.
 */}}
 {{- define "raftsman.job" -}}
 apiVersion: batch/v1
@@ -125,7 +128,7 @@ spec:
       {{- end }}
       {{- include "raftsman.pod" .root | nindent 6 }}
       containers:
-        - name: raftsman
+        - name: {{ .name }}
           command: {{ prepend .command "/usr/local/bin/raftsman" | toJson }}
           args: {{ toJson .arguments }}
           {{- with .env }}

@@ -197,5 +197,4 @@ security.protocol=PLAINTEXT
 {{- define "raftsman.settingsAnnotations" -}}
 {{- $settings := (include "raftsman.podSettings" . | fromJson).settings -}}
 raftsman/server.properties: {{ print (include "raftsman.properties" $settings | trim) "\n" | toJson }}
-raftsman/admin.properties: {{ print (include "raftsman.adminProperties" .) "\n" | toJson }}
 {{- end }}

@@ -12,7 +12,7 @@
     {{- $arguments = append $arguments (print "--allow-degraded=" .) }}
   {{- end }}
   {{- if ne (toString .Values.checkSettings) "false" }}
-    {{- $arguments = concat $arguments (list "--properties=/etc/raftsman/server.properties") (include "raftsman.nodeFlags" . | fromYamlArray) }}
+    {{- $arguments = concat $arguments (list "--properties=/etc/raftsman-pod/server.properties") (include "raftsman.nodeFlags" . | fromYamlArray) }}
     {{- /* The pod has to start although a Secret is missing, or a claim is attached elsewhere. */}}
     {{- $env := include "raftsman.nodeEnv" . | fromYamlArray }}
     {{- range $env }}
@@ -32,8 +32,10 @@
       {{- end }}
       {{- $volumes = append $volumes (hasKey . "persistentVolumeClaim" | ternary (dict "name" .name "emptyDir" dict) .) }}
     {{- end }}
-    {{- $_ := set $job "env" $env }}
-    {{- $_ := set $job "volumes" $volumes }}
+    {{- /* A resourceFieldRef may name the nodes' container. */}}
+    {{- range $key, $list := dict "env" $env "volumes" $volumes }}
+      {{- $_ := set $job $key (toJson $list | replace `"containerName":"raftsman"` `"containerName":"before-upgrade"` | fromJsonArray) }}
+    {{- end }}
     {{- $_ := set $job "mounts" .Values.extraVolumeMounts }}
   {{- end }}
 {{- end }}

@@ -54,7 +54,7 @@
     {{- fail (printf "apply.file: Helm has read %s, which may not be what you wrote; put the name in quotation marks" .) }}
   {{- end }}
 {{- end }}
-{{- $volumes := concat (list "config" "data" "tmp") (include "raftsman.secrets" $ | fromJson | keys) }}
+{{- $volumes := concat (list "config" "pod-config" "data" "tmp") (include "raftsman.secrets" $ | fromJson | keys) }}
 {{- $extra := list }}
 {{- range .extraVolumes }}
   {{- if has .name (concat $volumes $extra) }}

@@ -1,21 +1,32 @@
-{{- /* A copy of the pods' settings. Pods of the chart 0.3.0 mount it, so it does not change while one of them exists. */}}
+{{- /*
+A pod applies the differences between server.properties and original.properties to its own settings: see files/start.sh.
+Pods of the chart 0.3.0 read server.properties directly, so its settings do not change while one of them exists.
+*/}}
 {{- $name := include "raftsman.name" . }}
 {{- $inUse := "" }}
 {{- range $index := until (int .Values.replicas) }}
-  {{- range ((lookup "v1" "Pod" $.Release.Namespace (print $name "-" $index)).spec).volumes }}
-    {{- if and (eq .name "config") .configMap }}
+  {{- with (lookup "v1" "Pod" $.Release.Namespace (print $name "-" $index)).metadata }}
+    {{- if not (hasKey (.annotations | default dict) "raftsman/revision") }}
       {{- $inUse = get ((lookup "v1" "ConfigMap" $.Release.Namespace $name).data | default dict) "server.properties" }}
     {{- end }}
   {{- end }}
-{{- end -}}
+{{- end }}
+{{- $header := "# Rendered by Helm. Edits apply when a pod restarts. Unedited lines follow its annotation raftsman/server.properties.\n" }}
+{{- $settings := print $header ($inUse | default (include "raftsman.serverProperties" .) | trimPrefix $header | trim) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "raftsman.metadata" (list . "") | nindent 2 }}
-  annotations:
-    kubernetes.io/description: Each pod's settings are in its annotation raftsman/server.properties. This copy may be older.
 data:
   server.properties: |
-    {{- $inUse | default (include "raftsman.serverProperties" .) | trim | nindent 4 }}
+    {{- $settings | nindent 4 }}
   admin.properties: |
     {{- include "raftsman.adminProperties" . | nindent 4 }}
+  revisions: |
+    {{ include "raftsman.revision" (list . "broker") }}
+    {{- if (.Values.dedicatedControllers).enabled }}
+    {{ include "raftsman.revision" (list . "controller") }}
+    {{- end }}
+# Encoded, so that a search and replace in the manifest changes only server.properties.
+binaryData:
+  original.properties: {{ print $settings "\n" | b64enc }}
