@@ -42,10 +42,6 @@ pub(super) use rejectable;
 /// Kafka's message for CLUSTER_AUTHORIZATION_FAILED.
 pub(super) const CLUSTER_REJECTION: &str = "Cluster authorization failed.";
 
-/// Kafka's error message for a group that uses topics that the client may not describe.
-pub(super) const HIDDEN_TOPICS: &str =
-    "The group has described topic(s) that the client is not authorized to describe.";
-
 impl<S: Node> Context<S> {
     pub fn authorizer(&self) -> &Authorizer {
         &self.state.config().authorizer

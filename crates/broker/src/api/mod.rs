@@ -18,6 +18,7 @@ mod data_path;
 mod failover_close;
 mod fetch_memory;
 mod fetch_sessions;
+mod group_handlers;
 mod groups;
 mod handler_response;
 mod internal_topics;

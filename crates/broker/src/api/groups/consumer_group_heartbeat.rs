@@ -1,16 +1,14 @@
 //! ConsumerGroupHeartbeat (key 68, KIP-848): lets a member join or leave a consumer group, renew its session, and
 //! receive its assignment.
 
-use raftsman_coordinator::groups::{Reply, Request, Subscriber};
+use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
-use raftsman_types::ErrorCode;
-
-use crate::api::authorize::{Operation, Resource};
-use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
+use crate::api::group_handlers::{ask_or_reject, check_heartbeat, subscriber, unexpected_reply};
+use crate::api::{CloseReason, Context};
 
 /// Responds once the heartbeat's changes to the group are committed.
 pub async fn handle(
@@ -18,31 +16,11 @@ pub async fn handle(
     request: ConsumerGroupHeartbeatRequest,
     version: i16,
 ) -> Result<ConsumerGroupHeartbeatResponse, CloseReason> {
-    let rejected = check(ctx, &request);
-    let subscriber = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
-    let request = Request::ConsumerGroupHeartbeat(request, subscriber);
-    let reply = match rejected {
-        Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), &request).await,
-        Err(error) => request.rejection(version, error),
-    };
-    match reply {
+    let topics = request.subscribed_topic_names.iter().flatten();
+    let checked = check_heartbeat(ctx, serves_consumer_groups(&ctx.state), &request.group_id, topics);
+    let request = Request::ConsumerGroupHeartbeat(request, subscriber(ctx));
+    match ask_or_reject(ctx, checked, &request, version).await {
         Reply::ConsumerGroupHeartbeat(response) => Ok(*response),
-        other => {
-            Err(CloseReason::because(format!("unexpected coordinator response to ConsumerGroupHeartbeat: {other:?}")))
-        }
-    }
-}
-
-fn check(ctx: &Context, request: &ConsumerGroupHeartbeatRequest) -> Result<(), ErrorCode> {
-    if !serves_consumer_groups(&ctx.state) {
-        return Err(ErrorCode::UnsupportedVersion);
-    }
-    if !ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id)) {
-        return Err(ErrorCode::GroupAuthorizationFailed);
-    }
-    let mut topics = request.subscribed_topic_names.iter().flatten();
-    match topics.all(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(topic))) {
-        true => Ok(()),
-        false => Err(ErrorCode::TopicAuthorizationFailed),
+        other => Err(unexpected_reply("ConsumerGroupHeartbeat", &other)),
     }
 }
