@@ -8,8 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fake_broker::{FakeBroker, Reaction};
-use raftsman_client::{Client, ClientOptions, Delivery, Lane, Producer, ProducerOptions, ProducerRecord};
+use raftsman_client::{
+    Client, ClientOptions, ConsumerOptions, Delivery, Fetcher, Lane, Producer, ProducerOptions, ProducerRecord, StartAt,
+};
 use raftsman_types::{ErrorCode, TopicPartition};
+use tokio::time::Instant;
 
 async fn producer(broker: &FakeBroker) -> Producer {
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
@@ -165,4 +168,21 @@ async fn a_connection_to_the_wrong_node_is_not_kept() {
     unchecked.connection(1, Lane::Ordinary).await.unwrap();
     broker.set_another_node(false);
     client.connection(1, Lane::Ordinary).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_retriable_list_offsets_error_does_not_hide_a_fatal_one() {
+    let fatal = ErrorCode::TopicAuthorizationFailed;
+    let retriable = ErrorCode::NotLeaderOrFollower;
+    for codes in [[fatal, retriable], [retriable, fatal]] {
+        let broker = FakeBroker::start(codes.map(Reaction::Reject).into()).await;
+        broker.add_partition();
+        let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
+        let mut fetcher = Fetcher::new(client, ConsumerOptions::default());
+        for partition in 0..2 {
+            fetcher.seek(TopicPartition { topic: "t".into(), partition }, StartAt::Earliest);
+        }
+        let polled = fetcher.poll(Instant::now() + Duration::from_secs(60), 1024).await;
+        assert_eq!(polled.err().and_then(|error| error.code()), Some(fatal), "{codes:?}");
+    }
 }

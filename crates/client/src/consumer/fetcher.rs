@@ -224,7 +224,7 @@ impl Fetcher {
         match reply {
             Ok(LeaderResponse::Records(response)) => self.handle_records(response, &asked, seen).await,
             Ok(LeaderResponse::Offsets(offsets)) => {
-                let mut failed = None;
+                let mut failed = Vec::new();
                 for (at, code, offset) in offsets.into_iter().filter(|(at, ..)| asked.contains_key(at)) {
                     let Some(partition) = self.assigned.get_mut(&at) else { continue };
                     match code {
@@ -236,13 +236,15 @@ impl Fetcher {
                                 starts.insert(at, offset);
                             });
                         }
-                        code => failed = Some((at, code)),
+                        code => failed.push((at, code)),
                     }
                 }
-                match failed {
-                    Some((at, code)) => self.refresh_leaders(&[at], code, seen).await.map(|()| Vec::new()),
-                    None => Ok(Vec::new()),
+                if let Some((at, code)) = failed.iter().find(|(_, code)| !code.is_retriable()) {
+                    return Err(read_error(at, *code));
                 }
+                let Some(&(_, code)) = failed.first() else { return Ok(Vec::new()) };
+                let all: Vec<TopicPartition> = failed.into_iter().map(|(at, _)| at).collect();
+                self.refresh_leaders(&all, code, seen).await.map(|()| Vec::new())
             }
             Err(error) if error.is_retriable() => {
                 let all: Vec<TopicPartition> = asked.into_keys().collect();
@@ -325,7 +327,7 @@ impl Fetcher {
     /// Refreshes the metadata and pauses the partitions for the retry backoff. Fails if `code` is not retriable.
     async fn refresh_leaders(&mut self, all: &[TopicPartition], code: ErrorCode, seen: u64) -> Result<(), ClientError> {
         if !code.is_retriable() {
-            return Err(ClientError::server(code.code(), None, || format!("reading {}", all[0])));
+            return Err(read_error(&all[0], code));
         }
         let topics: Vec<&str> = all.iter().map(|at| &*at.topic).collect();
         let moved = self.client.refresh(seen, &topics).await;
@@ -338,6 +340,10 @@ impl Fetcher {
         }
         Ok(())
     }
+}
+
+fn read_error(at: &TopicPartition, code: ErrorCode) -> ClientError {
+    ClientError::server(code.code(), None, || format!("reading {at}"))
 }
 
 fn is_due(partition: &AssignedPartition, now: Instant) -> bool {

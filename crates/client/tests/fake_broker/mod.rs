@@ -1,4 +1,4 @@
-//! One broker with one partition, which does to each Produce and ListOffsets request what its script says.
+//! One broker with one topic, which does to each Produce and ListOffsets request what its script says.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -47,6 +47,7 @@ struct State {
     produce_requests: u32,
     /// How many more responses about topics say that they are unknown.
     unknown_responses: u32,
+    last_partition: i32,
     has_not_joined: bool,
     is_another_node: bool,
 }
@@ -85,6 +86,11 @@ impl FakeBroker {
     /// Sets whether it denies being the node that a client expects.
     pub fn set_another_node(&self, is_another_node: bool) {
         self.state.lock().unwrap().is_another_node = is_another_node;
+    }
+
+    /// Adds a partition to the Metadata and ListOffsets responses. The topic starts with one.
+    pub fn add_partition(&self) {
+        self.state.lock().unwrap().last_partition += 1;
     }
 
     /// Where it listens.
@@ -128,8 +134,8 @@ async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<Stat
             ApiKey::Metadata => {
                 let request = MetadataRequest::decode(&mut reader, header.api_version).unwrap();
                 let asks_for_topics = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
-                let mut response = metadata(address);
                 let mut state = state.lock().unwrap();
+                let mut response = metadata(address, state.last_partition);
                 if asks_for_topics && state.unknown_responses > 0 {
                     state.unknown_responses -= 1;
                     response.topics[0].error_code = ErrorCode::UnknownTopicOrPartition.code();
@@ -177,24 +183,33 @@ fn api_versions() -> ApiVersionsResponse {
     ApiVersionsResponse { api_keys: served.into_iter().map(api).collect(), ..Default::default() }
 }
 
-fn metadata(address: SocketAddr) -> MetadataResponse {
+fn metadata(address: SocketAddr, last_partition: i32) -> MetadataResponse {
     let broker = MetadataResponseBroker {
         node_id: 1,
         host: Str::from(address.ip().to_string()),
         port: i32::from(address.port()),
         rack: None,
     };
-    let partition = MetadataResponsePartition { leader_id: 1, ..Default::default() };
-    let topic = MetadataResponseTopic { name: Some(Str::from("t")), partitions: vec![partition], ..Default::default() };
+    let partition = |partition_index| MetadataResponsePartition { partition_index, leader_id: 1, ..Default::default() };
+    let partitions = (0..=last_partition).map(partition).collect();
+    let topic = MetadataResponseTopic { name: Some(Str::from("t")), partitions, ..Default::default() };
     MetadataResponse { cluster_id: Some("c".into()), brokers: vec![broker], topics: vec![topic], ..Default::default() }
 }
 
+/// Takes one reaction from the script for each partition.
 fn list_offsets(state: &mut State) -> ListOffsetsResponse {
-    let code = match state.script.pop_front() {
-        Some(Reaction::Reject(code)) => code,
-        _ => ErrorCode::None,
-    };
-    let partitions = vec![ListOffsetsPartitionResponse { error_code: code.code(), ..Default::default() }];
+    let mut partitions = Vec::new();
+    for partition_index in 0..=state.last_partition {
+        let code = match state.script.pop_front() {
+            Some(Reaction::Reject(code)) => code,
+            _ => ErrorCode::None,
+        };
+        partitions.push(ListOffsetsPartitionResponse {
+            partition_index,
+            error_code: code.code(),
+            ..Default::default()
+        });
+    }
     let topics = vec![ListOffsetsTopicResponse { name: Str::from("t"), partitions }];
     ListOffsetsResponse { topics, ..Default::default() }
 }
