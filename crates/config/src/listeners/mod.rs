@@ -2,6 +2,7 @@
 
 mod authentication;
 mod defaults;
+mod derive;
 mod endpoint;
 mod legacy;
 mod map;
