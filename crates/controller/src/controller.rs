@@ -18,11 +18,12 @@ use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
-use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage};
-use crate::rebuild::open_or_rebuild;
+use crate::raft::{Quorum, QuorumState, RaftService, StoppedController, Storage, salvage};
+use crate::rebuild::{open_directory, open_or_rebuild};
 use crate::service::{
     ControllerService, Driver, Input, LoadSurvey, RunningNotice, Workers, survey_while_leading, track_member_addresses,
 };
+use crate::start_error::StartError;
 
 /// The capacity of the driver's input queue, and of the actor's request queue.
 const INPUT_LIMIT: usize = 1024;
@@ -32,41 +33,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 const FENCING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Stack size of the controller's threads. tonic needs this much in a debug build.
 const STACK_BYTES: usize = 2 << 20;
-
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    #[error(
-        "a controller needs controller.quorum.voters or controller.quorum.bootstrap.servers to know its quorum: set one of them"
-    )]
-    NoQuorum,
-    #[error("controller.quorum.voters names node.id {0} twice: give each controller its own")]
-    VoterTwice(raftsman_types::BrokerId),
-    /// The metadata directory cannot be used. The message tells the operator how to recover.
-    #[error("{0}")]
-    Storage(String),
-    /// The metadata directory is corrupt. The message describes the corruption, without recovery instructions.
-    #[error("{0}")]
-    Corrupt(String),
-    /// Like `Corrupt`, but the cause is a read error, which may pass.
-    #[error("{0}")]
-    Unreadable(String),
-    #[error("the controller's listener cannot be used: {0}")]
-    Listener(io::Error),
-    #[error("the controller cannot start its threads: {0}")]
-    Thread(io::Error),
-    #[error("{0}")]
-    Raft(String),
-}
-
-impl From<OpenError> for StartError {
-    fn from(error: OpenError) -> StartError {
-        match error {
-            OpenError::Corrupt { .. } => StartError::Corrupt(error.to_string()),
-            OpenError::Unreadable(_) => StartError::Unreadable(error.to_string()),
-            error => StartError::Storage(error.to_string()),
-        }
-    }
-}
 
 #[derive(Debug)]
 pub struct Controller;
@@ -97,8 +63,7 @@ impl Controller {
     /// # Errors
     /// The directory cannot be used.
     pub fn open(config: &ControllerConfig) -> Result<StoppedController, StartError> {
-        let cluster_id = config.cluster_id.as_deref();
-        Ok(StoppedController(Storage::open(&config.metadata_dir, config.node_id, config.directory_id, cluster_id)?))
+        open_directory(config)
     }
 
     /// Replaces a corrupt metadata directory with its readable contents. The quorum has to be re-formed afterwards.

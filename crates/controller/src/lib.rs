@@ -36,9 +36,11 @@ mod metrics;
 mod raft;
 mod rebuild;
 mod service;
+mod start_error;
 
 pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, SecondaryListener, Voter};
-pub use controller::{Controller, ControllerHandle, StartError};
+pub use controller::{Controller, ControllerHandle};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
 pub use raft::{LastState, METADATA_DIRECTORIES, QuorumNode, RaftMeasures, RunningController, StoppedController};
+pub use start_error::StartError;

@@ -1,19 +1,25 @@
-//! Replaces a corrupt metadata directory at startup.
+//! Opens the metadata directory at startup, and replaces it if it is corrupt.
 
 use std::time::Duration;
 
 use crate::config::ControllerConfig;
-use crate::controller::{Controller, StartError};
-use crate::raft::{StoppedController, set_aside, wait_for_leader};
+use crate::raft::{StoppedController, Storage, set_aside, wait_for_leader};
+use crate::start_error::StartError;
 
 /// How long the other controllers may take to start and elect a leader.
 const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Opens or creates the metadata directory.
+pub(crate) fn open_directory(config: &ControllerConfig) -> Result<StoppedController, StartError> {
+    let cluster_id = config.cluster_id.as_deref();
+    Ok(StoppedController(Storage::open(&config.metadata_dir, config.node_id, config.directory_id, cluster_id)?))
+}
 
 /// Opens the metadata directory. If the directory is corrupt and other controllers exist, it is moved aside and
 /// replaced by an empty directory. The controller then joins as a new member, as after a disk loss. It must not vote
 /// under its old identity, because it has lost entries that it acknowledged.
 pub(crate) fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
-    let problem = match Controller::open(config) {
+    let problem = match open_directory(config) {
         // The same passing error may affect a majority, which would then have no metadata left.
         Err(StartError::Unreadable(problem)) if config.names_other_controllers() && !has_active_peer(config)? => {
             return Err(StartError::Storage(format!(
@@ -41,7 +47,7 @@ pub(crate) fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedContro
          files are in {}; remove them once it votes again",
         kept.display()
     );
-    Controller::open(config)
+    open_directory(config)
 }
 
 fn has_active_peer(config: &ControllerConfig) -> Result<bool, StartError> {

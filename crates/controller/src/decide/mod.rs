@@ -23,7 +23,8 @@ pub use brokers::demotion::{awaits_demoted_broker, is_demotion_enabled, why_not_
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::generations::stale_directories;
 pub use brokers::producer_ids::ProducerIdBlock;
-pub use brokers::registration::{RegisterBroker, Registered};
+pub use brokers::registration::Registered;
+pub use brokers::registration_request::RegisterBroker;
 pub use context::{
     BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Fitness, Liveness, ReportedLog,
     RequestError, TokenSettings,

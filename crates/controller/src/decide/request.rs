@@ -3,7 +3,7 @@ use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 
 use super::admin::Forwarded;
 use super::brokers::directories::AssignDirectories;
-use super::brokers::registration::RegisterBroker;
+use super::brokers::registration_request::RegisterBroker;
 use super::context::{BrokerReference, RequestError};
 use super::partitions::alter_partition::AlterPartition;
 use super::partitions::balance::ProposedMove;

@@ -19,6 +19,7 @@ mod incremental_alter_configs;
 mod links;
 mod maintenance;
 mod thread_counts;
+mod topic_plan;
 mod topic_sources;
 mod unregister_broker;
 mod unregister_controller;

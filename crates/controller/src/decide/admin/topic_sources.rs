@@ -14,7 +14,7 @@ use rand::Rng;
 use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::check_tiering;
-use super::create_topics::{Plan, add_topic, check_case, check_name, plan};
+use super::topic_plan::{Plan, add_topic, check_case, check_name, plan};
 use crate::decide::brokers::producer_ids::raise_to;
 use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{check_limits, first_state};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use raftsman_metadata::{Generations, MetadataImage, MetadataRecord, features};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 
-use super::registration::RegisterBroker;
+use super::registration_request::RegisterBroker;
 use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
 
 /// How many former log directories of a broker keep their generation in the metadata. If such a directory comes back,

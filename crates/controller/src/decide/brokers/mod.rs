@@ -6,3 +6,4 @@ pub(super) mod fencing;
 pub(super) mod generations;
 pub(super) mod producer_ids;
 pub(super) mod registration;
+pub(super) mod registration_request;

@@ -15,7 +15,7 @@ use crate::controller::{Controller, ControllerHandle};
 use crate::decide::ClusterSettings;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
-use crate::raft::quorum::history::LogReport;
+use crate::raft::quorum::log_report::LogReport;
 use crate::raft::storage::Storage;
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::{QuorumNode, RaftId};

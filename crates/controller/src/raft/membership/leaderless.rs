@@ -156,7 +156,7 @@ fn sentence(
 mod tests {
     use super::*;
     use crate::raft::membership::voter_sets::tests::{membership, node};
-    use crate::raft::quorum::history::LogReport;
+    use crate::raft::quorum::log_report::LogReport;
 
     #[test]
     fn missing_voters_are_told_apart_from_empty_ones() {

@@ -78,7 +78,7 @@ mod tests {
     use raftsman_types::DirectoryId;
 
     use super::*;
-    use crate::raft::quorum::history::LogReport;
+    use crate::raft::quorum::log_report::LogReport;
     use crate::raft::types::QuorumNode;
 
     fn listed(ids: &[i32]) -> BTreeMap<BrokerId, String> {

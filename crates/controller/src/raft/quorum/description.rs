@@ -9,7 +9,7 @@ use raftsman_types::BrokerId;
 use tokio::time::timeout;
 
 use super::Quorum;
-use super::history::LogReport;
+use super::log_report::LogReport;
 use crate::config::ControllerConfig;
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::peers::Peers;

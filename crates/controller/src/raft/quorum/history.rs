@@ -4,59 +4,17 @@
 //! a majority with voters that never received those entries. Raft assumes that this cannot happen, and would merge both
 //! histories.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 
 use raftsman_rpc::raft::{self as pb, Comparison};
 
 use super::Quorum;
 use super::description::{ASK_TIMEOUT, Description};
+use super::log_report::LogReport;
 use super::participation::Participation;
-use crate::raft::types::convert::{acknowledged_from_pb, log_id_from_pb, log_id_to_pb};
-use crate::raft::types::{LogId, RaftId};
-
-/// The state of a member's log. `proto/raft.proto` describes the fields.
-#[derive(Debug, Clone, Default)]
-pub(in crate::raft) struct LogReport {
-    pub process_id: u64,
-    pub reformed_at_ms: u64,
-    pub leads: bool,
-    pub abstains: bool,
-    pub last_log_id: Option<LogId>,
-    pub voters: BTreeSet<RaftId>,
-    pub learners: BTreeSet<RaftId>,
-    pub acknowledged: BTreeMap<RaftId, LogId>,
-    pub committed: Option<pb::Checkpoint>,
-    pub comparison: Comparison,
-}
-
-impl From<&pb::LogReport> for LogReport {
-    fn from(report: &pb::LogReport) -> LogReport {
-        LogReport {
-            process_id: report.process_id,
-            reformed_at_ms: report.reformed_at_ms,
-            leads: report.leads,
-            abstains: report.abstains,
-            last_log_id: report.last_log_id.as_ref().map(log_id_from_pb),
-            voters: report.voters.iter().copied().collect(),
-            learners: report.learners.iter().copied().collect(),
-            acknowledged: acknowledged_from_pb(&report.acknowledged),
-            committed: report.committed,
-            comparison: report.comparison(),
-        }
-    }
-}
-
-impl LogReport {
-    /// Whether the member has sent a log report. Release 0.2.0 sends none, which leaves all fields at their defaults.
-    pub fn is_known(&self) -> bool {
-        self.process_id != 0
-    }
-
-    pub fn has_member(&self, id: RaftId) -> bool {
-        self.voters.contains(&id) || self.learners.contains(&id)
-    }
-}
+use crate::raft::types::LogId;
+use crate::raft::types::convert::{log_id_from_pb, log_id_to_pb};
 
 /// Whether two log ids cannot belong to the same log, given that leader ids never decrease within a log.
 pub(super) fn contradict(a: LogId, b: LogId) -> bool {

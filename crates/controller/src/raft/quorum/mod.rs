@@ -8,6 +8,7 @@ pub(super) mod catch_up;
 pub(super) mod description;
 mod election;
 pub(super) mod history;
+pub(super) mod log_report;
 pub(super) mod measures;
 pub(super) mod participation;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use raftsman_rpc::raft::Comparison;
 use raftsman_types::BrokerId;
 
 use super::description::Description;
-use super::history::LogReport;
+use super::log_report::LogReport;
 use crate::raft::membership::voter_sets::is_majority;
 use crate::raft::types::{LogId, Membership, RaftId};
 

@@ -1,7 +1,7 @@
 use raftsman_rpc::raft::Comparison;
 
 use super::description::Description;
-use super::history::LogReport;
+use super::log_report::LogReport;
 use super::participation::Participation::{Full, Outdated, Replaced, Unverified};
 use super::participation::{Conflict, Own, Participation};
 use crate::raft::membership::voter_sets::tests::{membership, node};

@@ -16,7 +16,8 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
 use super::description::Description;
-use super::history::{LogReport, contradict};
+use super::history::contradict;
+use super::log_report::LogReport;
 use super::participation::{Conflict, Own, Participation};
 use super::{Quorum, RESTART};
 use crate::raft::membership::voter_sets::awaits_promotion;

@@ -14,7 +14,7 @@ use raftsman_types::{ErrorCode, TopicId, WallTime, is_internal_topic};
 use rand::Rng;
 
 use super::change::{LinkChange, invalid};
-use crate::decide::admin::{configs, create_partitions, create_topics};
+use crate::decide::admin::{configs, create_partitions, topic_plan};
 use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{MAX_PARTITIONS_PER_REQUEST, create};
 use crate::decide::partitions::deleted;
@@ -152,10 +152,10 @@ impl LinkChange<'_> {
                 .map_or(-1, |it| target_replicas(it).len() as i16),
             ..Default::default()
         };
-        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.partitions_left, rng)?;
+        let plan = topic_plan::plan(context, without_old.image(), &wanted, &mut self.partitions_left, rng)?;
         replaced.iter().for_each(|old| deleted::delete(context, &mut self.draft, old));
-        let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
-        create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
+        let topic_id = topic_plan::new_topic_id(self.draft.image(), rng);
+        topic_plan::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
         self.store_mirror(topic_id, mirror);
         if let Some(count) =
             plan.replicas.first().map(Vec::len).filter(|count| *count < source.replicas.max(0) as usize)
