@@ -13,9 +13,9 @@ use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
 use raftsman_log::{LogError, OpenFiles};
 use raftsman_types::{BrokerId, DirectoryId, StableSort, Uuid};
 
+use crate::layout::METADATA_DIRECTORY;
 use crate::links::{self, LinkError};
 use crate::network::{Machine, open_log_files};
-use crate::wiring::METADATA_DIRECTORY;
 
 /// Why a data directory cannot be used. Each message is one line that says what to do.
 #[derive(Debug, thiserror::Error)]

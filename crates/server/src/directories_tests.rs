@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use raftsman_log::dir::LogDirectory;
 
 use super::directories::{Directories, DirectoriesError};
-use super::wiring::METADATA_DIRECTORY;
+use super::layout::METADATA_DIRECTORY;
 
 fn counting() -> impl FnMut() -> [u8; 16] {
     let mut next = 0;

@@ -17,7 +17,7 @@ use raftsman_types::BrokerId;
 use crate::logging;
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
-use crate::server::StartError;
+use crate::start_error::StartError;
 use crate::users::token_key;
 use crate::wiring::in_force;
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::fs::DanglingLink;
 
-use crate::wiring::METADATA_DIRECTORY;
+use crate::layout::METADATA_DIRECTORY;
 
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {

@@ -16,8 +16,9 @@ use raftsman_types::{BrokerId, StableSort};
 use rustix::io::Errno;
 
 use crate::directories::{Directories, DirectoriesError};
+use crate::layout::METADATA_DIRECTORY;
 use crate::node_security::NodeSecurity;
-use crate::wiring::{METADATA_DIRECTORY, controller_config};
+use crate::wiring::controller_config;
 
 /// What re-forming the quorum changes, and what may be lost.
 #[derive(Debug)]

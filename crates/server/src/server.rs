@@ -4,7 +4,7 @@ use std::thread::JoinHandle;
 
 use raftsman_broker::config::MemoryBudgets;
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
-use raftsman_config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
+use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
 use raftsman_net::OptionalCalls;
@@ -18,30 +18,11 @@ use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::self_check::AdvertisedAddress;
+use crate::start_error::StartError;
 use crate::supervisor::Supervisor;
-use crate::takeover::{FromKafka, TakeoverError};
+use crate::takeover::FromKafka;
 use crate::wiring::{broker_config, controller_config};
 use crate::{console, kafka_clients, rest};
-
-/// Why a node cannot start. Each message says what to do.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error(transparent)]
-    Directories(#[from] DirectoriesError),
-    #[error(transparent)]
-    Takeover(#[from] TakeoverError),
-    #[error(transparent)]
-    Bind(#[from] BindError),
-    #[error(transparent)]
-    Controller(#[from] raftsman_controller::StartError),
-    #[error(transparent)]
-    Broker(#[from] raftsman_broker::StartError),
-    /// The node's thread cannot be started, or a socket's address cannot be read.
-    #[error("cannot create a thread or a socket: {0}")]
-    System(#[from] std::io::Error),
-}
 
 pub struct Server;
 

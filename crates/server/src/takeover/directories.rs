@@ -16,8 +16,8 @@ use raftsman_log::fs::RealFs;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 
 use super::{TakeoverError, kafka_log};
+use crate::layout::METADATA_DIRECTORY;
 use crate::links;
-use crate::wiring::METADATA_DIRECTORY;
 
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 

@@ -29,14 +29,12 @@ use self::share_groups::share_groups;
 use self::streams_groups::streams_groups;
 use crate::directories::Directories;
 use crate::initial_controllers::initial_controllers;
+use crate::layout::METADATA_DIRECTORY;
 use crate::logging;
 use crate::memory::{budgets, memory_limit};
 use crate::network::{Machine, controller_listener, io_threads, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
-
-/// The directory of the metadata log in `metadata.log.dir`, named as in Kafka.
-pub(crate) const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
 
 /// The simple name of Kafka's class that directs consumers to replicas in their own rack.
 const RACK_AWARE_SELECTOR: &str = "RackAwareReplicaSelector";
