@@ -11,6 +11,7 @@
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 
 mod coordinator;
+mod credentials;
 mod deleted_records;
 mod error;
 mod fetcher;
@@ -18,6 +19,7 @@ mod group_settings;
 mod late_commits;
 mod leader;
 mod offsets;
+mod redaction;
 mod rewind;
 mod round;
 mod rules;
@@ -27,6 +29,7 @@ mod source;
 mod status;
 mod synchronizer;
 
+pub use credentials::CredentialSettings;
 pub use error::{ClusterError, LinkError, SettingsError, SourceError};
 pub use raftsman_client::link_status::{Summary, problems};
 pub use rules::batches::read_batches;
@@ -35,4 +38,3 @@ pub use rules::pages::pages;
 pub use rules::progress::link_coordinator;
 pub use running::{LinkHost, LocalCluster};
 pub use service::LinkService;
-pub use source::CredentialSettings;

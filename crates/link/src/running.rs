@@ -16,9 +16,9 @@ use raftsman_types::{BrokerId, Counter, Offset, TopicId, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use crate::credentials::CredentialSettings;
 use crate::error::ClusterError;
 use crate::rules::copy::{Now, PartitionCopy};
-use crate::source::CredentialSettings;
 
 /// Sends requests within this broker's own cluster, as a node.
 pub trait LocalCluster: Send + Sync {

@@ -1,11 +1,9 @@
 //! Requests to the source cluster, other than those for records.
 
-mod credentials;
 mod group_settings;
 mod groups;
 mod logs;
 mod properties;
-mod redaction;
 mod redrive_groups;
 mod share_groups;
 mod survey;
@@ -21,7 +19,6 @@ use raftsman_metadata::{LinkSettings, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 
-pub use self::credentials::CredentialSettings;
 pub(crate) use self::groups::{SourceGroup, SourceOffset};
 pub(crate) use self::properties::is_used_property;
 use crate::error::{SettingsError, SourceError};

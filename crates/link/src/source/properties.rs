@@ -9,7 +9,7 @@ use raftsman_metadata::SourceProperties;
 use raftsman_settings::node;
 use raftsman_settings::syntax::jaas;
 
-use super::credentials::CredentialSettings;
+use crate::credentials::CredentialSettings;
 use crate::error::SettingsError;
 
 const CLIENT_ID: &str = "client.id";

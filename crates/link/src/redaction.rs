@@ -13,7 +13,7 @@ const QUOTED_KEY_SUFFIXES: [&str; 7] = ["username", "clientid", "client.id", "sc
 
 /// Builds a redaction that replaces the value of each key in [`QUOTED_KEY_SUFFIXES`] with the key in angle brackets.
 /// The options of the login module are included.
-pub(super) fn hide_values(properties: &BTreeMap<String, String>) -> Redaction {
+pub(crate) fn hide_values(properties: &BTreeMap<String, String>) -> Redaction {
     let modules = properties.get(SASL_JAAS_CONFIG.name()).and_then(|text| jaas::parse(text).ok()).unwrap_or_default();
     let security = properties.iter().filter(|(key, _)| key.starts_with("sasl.") || key.starts_with("ssl."));
     let mut redaction = Redaction::default();

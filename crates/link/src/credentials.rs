@@ -17,8 +17,8 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::redaction::hide_values;
 use crate::error::SettingsError;
+use crate::redaction::hide_values;
 use crate::rules::note;
 
 const REFERENCES: &str = SourceProperties::REFERENCES;
@@ -86,7 +86,7 @@ impl CredentialSettings {
 
     /// Decrypts stored properties, and resolves their references. The returned redaction hides the values in messages.
     /// Blocks on file I/O.
-    pub(super) fn open(
+    pub(crate) fn open(
         &self,
         link: &str,
         stored: &SourceProperties,
