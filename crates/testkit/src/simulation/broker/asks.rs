@@ -3,10 +3,11 @@ use std::time::Duration;
 
 use raftsman_controller::actor::NotDecided;
 use raftsman_controller::decide::{Reply, Request};
+use raftsman_replica::{IsrChangeFailure, IsrChangeResult};
 use raftsman_types::BrokerId;
 
 use super::BrokerProcess;
-use super::lifecycle::isr_response;
+use super::link::IsrResponse;
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 
@@ -240,4 +241,15 @@ impl BrokerProcess {
 /// Whether the request is never repeated, so that no earlier attempt can still take effect.
 fn ask_is_single(asks: &Asks, id: u64) -> bool {
     asks.open.get(&id).is_some_and(|ask| !ask.repeats)
+}
+
+pub(super) fn isr_response(response: Result<Reply, AskFailure>) -> IsrResponse {
+    match response {
+        Ok(Reply::AlterPartition(Ok(results))) => {
+            Ok(results.into_iter().map(|result| IsrChangeResult { at: result.at, error: result.error }).collect())
+        }
+        Ok(Reply::AlterPartition(Err(error))) => Err(IsrChangeFailure::NotTaken(error.to_string())),
+        Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
+        Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
+    }
 }

@@ -7,12 +7,11 @@ use raftsman_controller::decide::{
 };
 use raftsman_controller::heartbeat::{Delays, Heartbeat};
 use raftsman_metadata::{Listener, features};
-use raftsman_replica::{HeartbeatOutcome, IsrChange, IsrChangeFailure, IsrChangeResult};
+use raftsman_replica::{HeartbeatOutcome, IsrChange};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTime, TopicIdPartition};
 
 use super::BrokerProcess;
-use super::asks::{AskFailure, AskPurpose};
-use super::link::IsrResponse;
+use super::asks::{AskFailure, AskPurpose, isr_response};
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 use crate::simulation::environment::network::FIRST_PORT;
@@ -320,17 +319,6 @@ impl BrokerProcess {
     pub(super) fn on_isr_response(&mut self, response: Result<Reply, AskFailure>) {
         let Some(request) = self.isr.take() else { return };
         request.on_response(isr_response(response));
-    }
-}
-
-pub(super) fn isr_response(response: Result<Reply, AskFailure>) -> IsrResponse {
-    match response {
-        Ok(Reply::AlterPartition(Ok(results))) => {
-            Ok(results.into_iter().map(|result| IsrChangeResult { at: result.at, error: result.error }).collect())
-        }
-        Ok(Reply::AlterPartition(Err(error))) => Err(IsrChangeFailure::NotTaken(error.to_string())),
-        Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
-        Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
     }
 }
 

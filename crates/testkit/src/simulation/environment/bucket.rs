@@ -11,10 +11,10 @@ use parking_lot::Mutex;
 use raftsman_replica::Clock;
 use raftsman_tiering::sim::MemoryBucket;
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
-use raftsman_types::WallTime;
 use tokio::sync::oneshot;
 
 use super::Environment;
+use super::bucket_event::{BucketCaller, BucketEvent, BucketOperation, BucketRequest, BucketResponse};
 use super::event::Event;
 use super::time::NodeClock;
 
@@ -38,48 +38,6 @@ pub(crate) enum BucketHealth {
     Failing,
     /// No request gets a response.
     Down,
-}
-
-#[derive(Debug, Clone)]
-pub(crate) enum BucketOperation {
-    Put(String, Vec<Bytes>),
-    Get(String, Option<Range<u64>>),
-    Delete(Vec<String>),
-    List(String),
-}
-
-/// The bytes of a `Get` or the keys of a `List`.
-#[derive(Debug, Default)]
-pub(crate) struct BucketResponse {
-    pub bytes: Bytes,
-    pub keys: Vec<String>,
-}
-
-#[derive(Debug)]
-pub(crate) struct BucketRequest {
-    pub operation: BucketOperation,
-    /// The sender's wall clock.
-    pub sent: WallTime,
-    /// `None` if the sender is told that the request has failed.
-    pub caller: Option<BucketCaller>,
-    /// Whether it takes effect after the sender was told that.
-    pub is_late: bool,
-}
-
-/// The process that waits for a response.
-#[derive(Debug)]
-pub(crate) struct BucketCaller {
-    pub node: i32,
-    pub life: u64,
-    pub reply: oneshot::Sender<Result<BucketResponse, BucketError>>,
-}
-
-#[derive(Debug)]
-pub(crate) enum BucketEvent {
-    TakesEffect(BucketRequest),
-    Reply(BucketCaller, Result<BucketResponse, BucketError>),
-    /// The bucket gets better or worse.
-    Changes,
 }
 
 /// The bucket as one process uses it. Holds the requests until the process sends them.

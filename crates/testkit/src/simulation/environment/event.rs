@@ -15,7 +15,7 @@ use raftsman_protocol::messages::offset_commit::OffsetCommitRequest;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
-use super::bucket::BucketEvent;
+use super::bucket_event::BucketEvent;
 use super::time::SimTime;
 use crate::simulation::raft::RaftMessage;
 

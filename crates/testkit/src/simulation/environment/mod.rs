@@ -1,6 +1,7 @@
 //! What surrounds the simulated processes: time, random numbers, events, the network and the bucket.
 
 pub(crate) mod bucket;
+pub(crate) mod bucket_event;
 pub(crate) mod cuts;
 pub(crate) mod event;
 pub(crate) mod network;

@@ -22,6 +22,6 @@ pub use violation::{Checked, Violation};
 // For the tests of the invariants themselves.
 pub use logs::compaction::{check as check_compaction, records_of};
 pub use logs::log_starts::LogStarts;
+pub use logs::marker::LoggedMarker;
 pub use logs::marker_epochs::MarkerEpochs;
-pub use logs::transactions::LoggedMarker;
 pub use logs::truth::{BatchMark, Truth};

@@ -7,7 +7,8 @@ use raftsman_types::TopicIdPartition;
 
 use super::World;
 use crate::simulation::broker::BucketSettings;
-use crate::simulation::environment::bucket::{BucketEvent, BucketHealth, BucketOperation};
+use crate::simulation::environment::bucket::BucketHealth;
+use crate::simulation::environment::bucket_event::{BucketEvent, BucketOperation};
 use crate::simulation::environment::event::{Event, NodeTimer};
 use crate::simulation::invariants::Checked;
 use crate::simulation::scenario::Fault;

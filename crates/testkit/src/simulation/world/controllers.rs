@@ -10,7 +10,6 @@ use raftsman_types::BrokerId;
 use rand::RngExt;
 
 use super::World;
-use super::node::MAX_SYNC_US;
 use crate::simulation::controller::{ControllerProcess, ControllerSetup};
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{Endpoint, Event, NemesisEvent};
@@ -18,6 +17,8 @@ use crate::simulation::environment::time::NodeClock;
 use crate::simulation::invariants::Checked;
 use crate::simulation::raft::StandInRaft;
 use crate::simulation::scenario::{SESSION_TIMEOUT, Scenario};
+
+pub(super) const MAX_SYNC_US: u64 = 4000;
 
 impl World {
     pub(super) fn start_dedicated_controllers(&mut self) {

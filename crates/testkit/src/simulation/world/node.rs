@@ -8,7 +8,7 @@ use raftsman_types::{DirectoryId, IncarnationId, Uuid};
 use rand::RngExt;
 
 use super::World;
-use super::controllers::start_controller;
+use super::controllers::{MAX_SYNC_US, start_controller};
 use crate::simulation::broker::{BrokerProcess, BrokerSetup};
 use crate::simulation::controller::ControllerProcess;
 use crate::simulation::environment::event::{Endpoint, Event, NemesisEvent};
@@ -18,7 +18,6 @@ use crate::simulation::scenario::SESSION_TIMEOUT;
 const MAX_LAG_TIME: Duration = Duration::from_millis(2500);
 /// With this value no slow follower leaves an ISR for its lag, so only demotions shrink ISRs.
 const DEFAULT_MAX_LAG_TIME: Duration = Duration::from_secs(30);
-pub(super) const MAX_SYNC_US: u64 = 4000;
 /// A request to unregister a broker is given up after 2 s, and what was sent by then is decided
 /// soon after.
 const UNREGISTRATION_ARRIVES_WITHIN: Duration = Duration::from_secs(5);

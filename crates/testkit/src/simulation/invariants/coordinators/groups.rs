@@ -10,7 +10,7 @@ use raftsman_records::split_batches;
 use raftsman_types::{LeaderEpoch, Offset, ProducerId, TopicIdPartition};
 
 use super::{generation_fence, group_rebuilt, sole_assignment};
-use crate::simulation::invariants::logs::transactions::LoggedMarker;
+use crate::simulation::invariants::logs::marker::LoggedMarker;
 use crate::simulation::invariants::violation::{Checked, Violation};
 
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";

@@ -8,7 +8,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId, TopicIdPartition};
 
 use super::committed_state::CommittedState;
-use crate::simulation::invariants::logs::transactions::LoggedMarker;
+use crate::simulation::invariants::logs::marker::LoggedMarker;
 use crate::simulation::invariants::violation::Checked;
 
 pub(crate) const TRANSACTIONS_TOPIC: &str = Transactions::TOPIC;

@@ -3,28 +3,13 @@ use std::fmt::Display;
 
 use bytes::Bytes;
 use raftsman_metadata::{ConfigResource, MetadataImage};
-use raftsman_records::{Record, split_batches};
+use raftsman_records::split_batches;
 use raftsman_types::{BrokerEpoch, BrokerId, Offset, TopicIdPartition};
 
-use super::truth::{BatchMark, PartitionTruth};
+use super::truth::{BatchMark, KeyedRecord, PartitionTruth};
 use crate::simulation::invariants::violation::{Checked, Violation};
 
 const RULE: &str = "CompactionKeepsNewest";
-
-/// A record of a compacted topic.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyedRecord {
-    pub key: Option<Bytes>,
-    /// `None` is a tombstone.
-    pub value: Option<Bytes>,
-}
-
-impl KeyedRecord {
-    pub fn of(record: &Record) -> KeyedRecord {
-        let copied = |bytes: &Option<Bytes>| bytes.as_ref().map(|bytes| Bytes::copy_from_slice(bytes));
-        KeyedRecord { key: copied(&record.key), value: copied(&record.value) }
-    }
-}
 
 /// Decodes chunks of a log into records by offset.
 pub fn records_of(at: TopicIdPartition, chunks: &[Bytes]) -> Result<BTreeMap<Offset, KeyedRecord>, Violation> {

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use raftsman_types::{ProducerId, TopicIdPartition};
 
-use super::transactions::LoggedMarker;
+use super::marker::LoggedMarker;
 use crate::simulation::invariants::violation::{Checked, Violation};
 
 /// Checks that the coordinator epochs of a producer's markers never fall, so that only one

@@ -7,6 +7,7 @@ pub(super) mod epoch_boundaries;
 pub(super) mod leader_completeness;
 pub(super) mod log_matching;
 pub(super) mod log_starts;
+pub(super) mod marker;
 pub(super) mod marker_epochs;
 pub(super) mod offsets_in_order;
 pub(super) mod one_leader;

@@ -1,10 +1,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
-use raftsman_records::{ControlRecordType, RecordBatch, split_batches};
+use raftsman_coordinator::runtime::TransactionEnd;
+use raftsman_records::split_batches;
 use raftsman_types::{Offset, ProducerId, TopicIdPartition};
 
+use super::marker::LoggedMarker;
 use super::marker_epochs::MarkerEpochs;
 use crate::simulation::invariants::violation::{Checked, Violation};
 
@@ -22,34 +23,6 @@ struct PartitionTransactions {
     /// The outcome of each record's transaction. Records of open transactions or of none have no
     /// entry.
     ends: BTreeMap<Offset, TransactionEnd>,
-}
-
-/// A committed marker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LoggedMarker {
-    pub offset: Offset,
-    pub producer: TransactionalProducer,
-    pub end: TransactionEnd,
-    pub coordinator_epoch: i32,
-}
-
-impl LoggedMarker {
-    /// `None` if the batch is not a transaction marker.
-    pub fn of(at: TopicIdPartition, batch: &RecordBatch) -> Result<Option<LoggedMarker>, Violation> {
-        let unreadable = |error: raftsman_records::BatchError| {
-            Violation::new("committed records are readable", format!("{at}: {error}"))
-        };
-        let Some(record) = batch.control_record().map_err(unreadable)? else { return Ok(None) };
-        let end = match record.control_type {
-            ControlRecordType::Commit => TransactionEnd::Committed,
-            ControlRecordType::Abort => TransactionEnd::Aborted,
-            _ => return Ok(None),
-        };
-        let header = batch.header();
-        let producer = TransactionalProducer { id: header.producer_id, epoch: header.producer_epoch };
-        let (offset, coordinator_epoch) = (record.offset, record.coordinator_epoch);
-        Ok(Some(LoggedMarker { offset, producer, end, coordinator_epoch }))
-    }
 }
 
 impl TransactionTruth {

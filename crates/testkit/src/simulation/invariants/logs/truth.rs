@@ -5,9 +5,23 @@ use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_records::{Record, RecordBatch, split_batches};
 use raftsman_types::{Offset, ProducerId, TopicIdPartition};
 
-use super::compaction::KeyedRecord;
-use super::transactions::LoggedMarker;
+use super::marker::LoggedMarker;
 use crate::simulation::invariants::violation::{Checked, Violation};
+
+/// A record of a compacted topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeyedRecord {
+    pub key: Option<Bytes>,
+    /// `None` is a tombstone.
+    pub value: Option<Bytes>,
+}
+
+impl KeyedRecord {
+    pub fn of(record: &Record) -> KeyedRecord {
+        let copied = |bytes: &Option<Bytes>| bytes.as_ref().map(|bytes| Bytes::copy_from_slice(bytes));
+        KeyedRecord { key: copied(&record.key), value: copied(&record.value) }
+    }
+}
 
 /// The fields of a batch that the rules compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

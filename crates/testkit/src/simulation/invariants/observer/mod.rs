@@ -17,13 +17,14 @@ use self::reading::ReadBatches;
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
 use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
 use super::coordinators::transactions::{CoordinatorTruth, TRANSACTIONS_TOPIC};
-use super::logs::compaction::{KeyedRecord, records_of};
+use super::logs::compaction::records_of;
 use super::logs::log_matching::LogMatching;
 use super::logs::log_starts::{DeletionEvent, LogStarts};
+use super::logs::marker::LoggedMarker;
 use super::logs::one_leader::OneLeader;
 use super::logs::remote_logs::{self, RemoteLogs};
-use super::logs::transactions::{LoggedMarker, TransactionTruth};
-use super::logs::truth::{BatchMark, Truth};
+use super::logs::transactions::TransactionTruth;
+use super::logs::truth::{BatchMark, KeyedRecord, Truth};
 use super::logs::{
     candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset, truncations,
 };
@@ -31,7 +32,7 @@ use super::metadata::election_safety::ElectionSafety;
 use super::metadata::image_rules;
 use super::metadata::metadata_log_matching::MetadataLogMatching;
 use super::violation::{Checked, Violation};
-use crate::simulation::environment::bucket::BucketRequest;
+use crate::simulation::environment::bucket_event::BucketRequest;
 use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
 use crate::simulation::scenario::topics::{Cleanup, Tiering, TopicPlan};
