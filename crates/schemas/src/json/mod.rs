@@ -5,6 +5,7 @@
 //! another does. Both count their steps, because a few references can describe an exponential
 //! amount of work.
 
+mod budget;
 mod compare;
 mod decimal;
 mod model;
@@ -19,7 +20,8 @@ use std::sync::OnceLock;
 use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH};
 use crate::memory::{admit_ordered, unreadable};
 use crate::ordered::Json;
-use model::{GaveUp, Graph, Id, ROOT};
+use budget::GaveUp;
+use model::{Graph, Id, ROOT};
 use validator::{Plan, Validator};
 
 pub struct JsonSchema {

@@ -10,9 +10,8 @@ use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 use prost_reflect::prost_types::{Duration, Timestamp};
 
-use super::encode::snake_case;
 use super::logical;
-use super::types::{Field, JsonForm, Message, Types, camel_case};
+use super::types::{DURATION_SECONDS, Field, JsonForm, Message, TIMESTAMP_SECONDS, Types, camel_case, snake_case};
 use super::validate::{self, Fault};
 use super::wire::{Reader, Value, Wire, unzigzag};
 use crate::memory::max_output_bytes;
@@ -21,9 +20,6 @@ use crate::readable::Notation;
 /// How many occurrences of fields the messages that are open may have. Each takes up to 64 bytes.
 const MAX_OCCURRENCES: usize = 1 << 20;
 const OCCURRENCES_PER_MAP_ENTRY: usize = 3;
-
-pub const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
-pub const DURATION_SECONDS: std::ops::RangeInclusive<i64> = -315_576_000_000..=315_576_000_000;
 
 pub fn json(
     types: &Types,

@@ -7,9 +7,8 @@ use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{Duration, FieldMask, Timestamp};
 use raftsman_types::StableSort;
 
-use super::decode::{DURATION_SECONDS, TIMESTAMP_SECONDS};
 use super::source::from_base64;
-use super::types::{Field, JsonForm, Message, Types, scalar_name};
+use super::types::{DURATION_SECONDS, Field, JsonForm, Message, TIMESTAMP_SECONDS, Types, scalar_name, snake_case};
 use super::validate::{Fault, check_depth, check_required, message_at};
 use super::wire::{Value, Wire, put_varint, zigzag};
 use super::{brief, logical};
@@ -32,11 +31,6 @@ pub fn payload(types: &Types, indexes: &[usize], json: &str) -> Result<Vec<u8>, 
     }
     payload.extend(Encoder { types }.message(message, &json, 1).map_err(|fault| fault.in_payload(message))?);
     Ok(payload)
-}
-
-pub fn snake_case(name: &str) -> String {
-    let letters = name.chars().map(|letter| (letter.is_ascii_uppercase().then_some('_'), letter.to_ascii_lowercase()));
-    letters.flat_map(|(separator, letter)| separator.into_iter().chain([letter])).collect()
 }
 
 fn expected(what: &str, found: &Json) -> Fault {

@@ -10,6 +10,10 @@ use raftsman_types::CollectMap;
 use super::names::{join, within};
 use super::wire::Wire;
 
+pub const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
+
+pub const DURATION_SECONDS: std::ops::RangeInclusive<i64> = -315_576_000_000..=315_576_000_000;
+
 pub struct Types {
     pub package: String,
     pub messages: Vec<Message>,
@@ -281,4 +285,9 @@ impl Builder<'_> {
         let declared: Vec<_> = names.filter_map(|name| self.messages.get(&name).copied()).collect();
         Nested { inline: messages.len() - declared.len(), declared }
     }
+}
+
+pub fn snake_case(name: &str) -> String {
+    let letters = name.chars().map(|letter| (letter.is_ascii_uppercase().then_some('_'), letter.to_ascii_lowercase()));
+    letters.flat_map(|(separator, letter)| separator.into_iter().chain([letter])).collect()
 }

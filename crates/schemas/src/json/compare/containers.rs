@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 use super::{At, Compared, Comparison, KEYWORD_CHANGED, MAX_PROBLEMS, Problems, Writer, add_below, problem};
 use crate::format::Incompatibility;
+use crate::json::budget::Budget;
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{ANY, Budget, Id, Node, Types};
+use crate::json::model::{ANY, Id, Node, Types};
 use crate::json::pattern::Pattern;
 
 /// The rules for properties, or those for items.

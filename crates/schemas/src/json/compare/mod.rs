@@ -12,8 +12,9 @@ mod scalars;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::budget::{Budget, GaveUp};
 use super::join_path;
-use super::model::{ANY, Budget, GaveUp, Graph, Id, Node, ROOT, Types};
+use super::model::{ANY, Graph, Id, Node, ROOT, Types};
 use super::validator::Validator;
 use crate::format::Incompatibility;
 

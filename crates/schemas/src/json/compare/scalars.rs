@@ -2,9 +2,10 @@
 
 use super::{At, Compared, Comparison, KEYWORD_CHANGED, Problems, Writer, problem};
 use crate::format::Incompatibility;
+use crate::json::budget::Budget;
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{Assertions, Bound, Budget, Types};
+use crate::json::model::{Assertions, Bound, Types};
 use crate::json::validator::{Plan, Validator};
 
 /// A deeper comparison leaves too little stack for the validator.

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use raftsman_types::StableSort;
 
 use super::Parser;
+use crate::json::budget::Budget;
 use crate::json::clip;
-use crate::json::model::{ANY, Assertions, Budget, Id, Node, Property, Types};
+use crate::json::model::{ANY, Assertions, Id, Node, Property, Types};
 
 /// How long a chain of schemas for one value may be.
 const MAX_CHAIN: usize = 100;

@@ -9,8 +9,8 @@ mod translation;
 use std::sync::Arc;
 
 use self::translation::{Size, Spelling, Translation};
+use super::budget::{Budget, GaveUp};
 use super::clip;
-use super::model::{Budget, GaveUp};
 use crate::cache::Cache;
 
 const MAX_PATTERN_BYTES: usize = 4096;

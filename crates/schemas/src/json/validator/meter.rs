@@ -11,9 +11,10 @@ use jsonschema::{Keyword, ValidationError, ValidationOptions};
 use serde_json::Value;
 
 use super::numbers::ExactNumbers;
+use crate::json::budget::{Budget, GaveUp};
 use crate::json::clip;
 use crate::json::decimal::Decimal;
-use crate::json::model::{Bound, Budget, GaveUp, Types};
+use crate::json::model::{Bound, Types};
 use crate::json::pattern::Pattern;
 
 /// Its value is an index into a list of [`Check`]s.

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Number, Value};
 
+use crate::json::budget::GaveUp;
 use crate::json::decimal::Decimal;
-use crate::json::model::GaveUp;
 use crate::ordered::{Numbers, Quoted};
 
 const MAX_PLACEHOLDERS: usize = 250_000;

@@ -6,8 +6,9 @@ use serde_json::{Map, Value, json};
 
 use super::meter::{CHECK, Check, Cost, Scalar};
 use super::numbers::needs_placeholders;
+use crate::json::budget::{Budget, GaveUp};
 use crate::json::decimal::Decimal;
-use crate::json::model::{ANY, Assertions, Budget, GaveUp, Graph, Id, NEVER, Node, Types};
+use crate::json::model::{ANY, Assertions, Graph, Id, NEVER, Node, Types};
 use crate::memory::json_memory;
 
 /// For the document and the compiled validator together.
