@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, Resource, TopicImage, features};
+use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, Resource, features};
 use raftsman_net::join_host_port;
 use raftsman_types::{BrokerId, Principal};
 use serde_json::{Value, json};
 
 use super::Shared;
 use super::feed::now_ms;
+use super::partition_health::PartitionHealth;
 use super::query::Query;
 use super::response::{HandlerResult, Json};
 use super::topics::is_internal;
@@ -70,31 +71,6 @@ struct Counts {
     /// For each broker: partitions that it leads, replicas that it has, and those of them that are
     /// not in sync.
     brokers: BTreeMap<BrokerId, (usize, usize, usize)>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct PartitionHealth {
-    pub is_under_replicated: bool,
-    pub is_read_only: bool,
-    pub is_leaderless: bool,
-    pub is_moving: bool,
-}
-
-impl PartitionHealth {
-    pub fn of(image: &MetadataImage, topic: &TopicImage, partition: &PartitionImage) -> PartitionHealth {
-        // Replicas that a move adds are not expected to be in sync yet.
-        let expected = partition.replicas.iter().filter(|id| !partition.adding_replicas.contains(id));
-        let is_under_replicated = expected.clone().any(|id| !partition.isr.contains(id));
-        let is_leaderless = partition.leader.is_none();
-        PartitionHealth {
-            is_under_replicated,
-            is_read_only: !is_leaderless
-                && is_under_replicated
-                && partition.isr.len() < image.min_insync_replicas(topic, partition),
-            is_leaderless,
-            is_moving: partition.is_moving(),
-        }
-    }
 }
 
 impl Counts {

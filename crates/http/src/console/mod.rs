@@ -22,6 +22,7 @@ mod lag;
 pub(crate) mod links;
 pub(crate) mod login;
 pub(crate) mod page;
+mod partition_health;
 pub(crate) mod produce;
 pub(crate) mod query;
 pub(crate) mod records;

@@ -8,8 +8,8 @@ use raftsman_types::{BrokerId, StableSort, TopicIdPartition, TopicPartition, is_
 use serde_json::{Value, json};
 
 use super::Shared;
-use super::cluster::PartitionHealth;
 use super::disks::Disks;
+use super::partition_health::PartitionHealth;
 use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;

@@ -5,7 +5,7 @@
 
 use axum::http::request::Parts;
 
-use super::call::header;
+use super::headers::header;
 use crate::console::guard::{host_name, is_local};
 
 /// Why a request is rejected, or `None` if it may be served.

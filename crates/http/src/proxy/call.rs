@@ -15,6 +15,7 @@ use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::headers::header;
 use super::media::{MediaType, format_of_body};
 use super::response::Failure;
 use super::users::{Charge, User};
@@ -34,10 +35,6 @@ pub(crate) struct Call {
     pub head: Parts,
     /// The decoded parts of the path, by the names that they have in the route.
     pub parameters: Vec<(&'static str, String)>,
-}
-
-pub(super) fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
-    head.headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
 }
 
 pub(crate) fn media_type_of_response(head: &Parts) -> HeaderValue {

@@ -12,6 +12,7 @@ pub(crate) mod call;
 pub(crate) mod clusters;
 pub(crate) mod consume;
 mod fields;
+mod headers;
 pub mod json;
 mod media;
 pub(crate) mod metadata;
