@@ -10,7 +10,10 @@ use crate::Report;
 use crate::budgets::EXHAUSTED;
 use crate::integrity::QUEUE_BLOCKED;
 use crate::quorum::Quorum;
-use crate::report::STALE;
+
+pub(crate) const STALE: &str = "Stale metadata: the server has no contact with an active controller, so nodes may \
+                                have failed unnoticed. Start the stopped controllers, repair the network, or ask \
+                                another node";
 
 const MAX_NAMES: usize = 10;
 

@@ -5,16 +5,12 @@ use raftsman_types::{StableSort, listed};
 use super::deletion::Deletion;
 use super::demotions;
 use super::directories::Directories;
-use super::findings::Severity;
+use super::findings::{STALE, Severity};
 use super::integrity::Integrity;
 use super::leaders::Leaders;
 use super::links::Links;
 use super::nodes::Nodes;
 use super::quorum::Quorum;
-
-pub(crate) const STALE: &str = "Stale metadata: the server has no contact with an active controller, so nodes may \
-                                have failed unnoticed. Start the stopped controllers, repair the network, or ask \
-                                another node";
 
 /// What there is to say about a cluster.
 #[derive(Debug)]

@@ -3,8 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use super::turn::SYSTEMS;
 use crate::report::{Result, median};
+
+/// Each system's name on the command line, and its label in tables and plots.
+pub const SYSTEMS: [(&str, &str); 3] =
+    [("raftsman", "Raftsman"), ("kafka", "Kafka"), ("kafka-flush", "Kafka, flush.messages=1")];
 
 pub const ACK_P50: &str = "ack p50 (ms)";
 pub const ACK_P99: &str = "ack p99 (ms)";

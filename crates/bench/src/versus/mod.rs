@@ -21,8 +21,8 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
 use raftsman_testkit::target;
 
-use self::figures::Figures;
-use self::turn::{SYSTEMS, System, Turn};
+use self::figures::{Figures, SYSTEMS};
+use self::turn::{System, Turn};
 use crate::count;
 use crate::processes::allow_many_files;
 use crate::report::Result;

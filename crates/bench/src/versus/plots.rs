@@ -7,9 +7,8 @@ use std::path::Path;
 use plotters::coord::Shift;
 use plotters::prelude::*;
 
-use super::figures::{ACK_P50, ACK_P99, CPU_PER_GB, CPU_PER_MILLION, DISK, Figures, MEMORY, RATE, distinct};
+use super::figures::{ACK_P50, ACK_P99, CPU_PER_GB, CPU_PER_MILLION, DISK, Figures, MEMORY, RATE, SYSTEMS, distinct};
 use super::fixed_rate::VARIANTS;
-use super::turn::SYSTEMS;
 use crate::report::Result;
 
 struct Plot {

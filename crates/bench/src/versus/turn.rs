@@ -5,12 +5,8 @@ use std::time::Duration;
 use raftsman_testkit::{ClusterOptions, ProcessCluster, apache_kafka};
 
 use super::Options;
-use super::figures::{Figures, Key, rounded};
+use super::figures::{Figures, Key, SYSTEMS, rounded};
 use crate::report::Result;
-
-/// Each system's name on the command line, and its label in tables and plots.
-pub const SYSTEMS: [(&str, &str); 3] =
-    [("raftsman", "Raftsman"), ("kafka", "Kafka"), ("kafka-flush", "Kafka, flush.messages=1")];
 
 /// What a new client needs to warm up, and a new Raftsman.
 const WARM_UP_SECONDS: u64 = 10;

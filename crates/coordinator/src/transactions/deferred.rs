@@ -7,19 +7,15 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, TopicId};
 
-use super::markers::is_done;
+use super::markers::{RETRY_BACKOFF, is_done};
 use super::{
     Call, DeferredMarkers, EventContext, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions,
 };
-
-/// The backoff before resending the markers of a transaction that includes a deleted topic.
-pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl DeferredMarkers {
     /// Whether the topic exists or can be undeleted.

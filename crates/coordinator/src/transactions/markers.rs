@@ -5,10 +5,12 @@ use raftsman_protocol::Str;
 use raftsman_types::{Backoff, CollectMap, ErrorCode};
 
 use super::activity::MarkerProgress;
-use super::deferred::RETRY_BACKOFF;
 use super::serve::Current;
 use super::{Call, EventContext, Markers, Partition, Status, TopicIds, Transaction, Transactions};
 use crate::runtime::TransactionEnd;
+
+/// The backoff before resending the markers of a transaction that includes a deleted topic.
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The delay before a failed write of markers is retried.
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(20), max: Duration::from_secs(1) };

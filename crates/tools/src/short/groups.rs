@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_client::Client;
-use raftsman_client::any_group::{self, Group, Kind};
+use raftsman_client::any_group::Group;
 use raftsman_settings::syntax::similar;
-use raftsman_types::{ErrorCode, listed};
 
+use super::group_lookup::{check_inactive, find};
 use super::group_report::{StallCheck, describe, list};
 use super::reset::{Reset, reset};
 use crate::addressing::ClusterArguments;
@@ -80,13 +80,6 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
     })
 }
 
-pub(super) async fn find(client: &Client, name: &str) -> Result<Option<Group>, Failure> {
-    match any_group::ask(client.clone(), name.to_owned(), Kind::look_up(client, name).await?).await {
-        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
-        group => Ok(Some(group?).filter(|group| group.described.state != "Dead")),
-    }
-}
-
 async fn existing(client: &Client, name: &str) -> Result<Group, Failure> {
     if let Some(group) = find(client, name).await? {
         return Ok(group);
@@ -95,12 +88,4 @@ async fn existing(client: &Client, name: &str) -> Result<Group, Failure> {
     let meant = similar(name, all.iter().map(|group| group.group_id.as_str()));
     let remedy = meant.map_or("see `raftsman groups list`".to_owned(), |meant| format!("did you mean {meant}?"));
     Err(Failure::Message(format!("there is no group {name}; {remedy}")))
-}
-
-pub(super) fn check_inactive(Group { described, .. }: &Group) -> Result<(), Failure> {
-    if described.members.is_empty() {
-        return Ok(());
-    }
-    let clients = listed(described.members.iter().map(|member| &member.client_id), 5);
-    Err(Failure::Message(format!("group {} is active; stop its members first: {clients}", described.group_id)))
 }

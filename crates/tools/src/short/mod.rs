@@ -1,6 +1,7 @@
 //! Short commands for everyday work. They share their logic with Kafka's tools and with the console.
 
 pub mod consume;
+mod group_lookup;
 mod group_report;
 pub mod groups;
 mod json_numbers;

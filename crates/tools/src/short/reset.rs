@@ -7,7 +7,7 @@ use raftsman_types::{CollectMap, TopicPartition};
 use serde_json::json;
 
 use super::find_partitions;
-use super::groups::{check_inactive, find};
+use super::group_lookup::{check_inactive, find};
 use super::position::{plan, position};
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;

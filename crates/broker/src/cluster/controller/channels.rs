@@ -10,7 +10,6 @@ use raftsman_net::{KeepAlive, Security, root_cause};
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 
-use super::search::{AttemptError, Purpose};
 use super::timers::Timers;
 
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
@@ -20,6 +19,33 @@ const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 const ERROR_LIFETIME: Duration = Duration::from_secs(6);
 /// A multiple of the default heartbeat interval, so that pings go out when the thread is awake anyway.
 const PING_INTERVAL: Duration = Duration::from_millis(400);
+
+/// What a connection to a controller is used for. Each purpose has its own TCP connection, so that
+/// a large snapshot never delays a heartbeat.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Purpose {
+    Requests,
+    /// Admin requests forwarded from clients. Retrying them is unsafe, so the broker keeps waiting for a slow
+    /// controller until the request times out or another controller [becomes active](super::Controllers::replaced).
+    Forwarding,
+    Session,
+    Watch,
+}
+
+/// Why an attempt to send a request to one controller failed.
+#[derive(Debug)]
+pub(crate) enum AttemptError {
+    /// The controller is not active. It may know the address of the active one.
+    NotActive(Option<String>),
+    /// The connection is still being established, so the request was not sent.
+    Connecting(String),
+    /// The request was not sent, or the controller rejected it without processing it.
+    Unsent(String),
+    /// The request was rejected for a reason that applies to every controller.
+    Denied(String),
+    /// The request was sent, and its outcome is unknown.
+    Unknown(String),
+}
 
 type Connecting = Shared<BoxFuture<'static, Result<Channel, String>>>;
 

@@ -23,8 +23,9 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::ControllerError;
+use super::channels::{AttemptError, Purpose};
 use super::directories::UnreportedDirectories;
-use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
+use super::search::{Controllers, classify, max_reply_bytes};
 use crate::cluster::BrokerStatus;
 
 /// The total timeout, including retries, of requests that this broker originates, such as its registration.

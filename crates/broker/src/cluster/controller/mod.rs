@@ -9,8 +9,9 @@ mod producer_ids;
 mod search;
 mod timers;
 
+pub(super) use channels::{AttemptError, Purpose};
 pub use client::ControllerClient;
 pub(crate) use client::ForwardOutcome;
 pub use error::ControllerError;
 pub use producer_ids::ProducerIds;
-pub(super) use search::{AttemptError, Controllers, Purpose, classify};
+pub(super) use search::{Controllers, classify};

@@ -11,7 +11,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::ControllerError;
-use super::channels::Channels;
+use super::channels::{AttemptError, Channels, Purpose};
 use super::timers::{MIN_BACKOFF, Timers};
 
 /// An attempt is started only if at least this much time remains before the deadline. With less time, the attempt could
@@ -26,33 +26,6 @@ const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The maximum size of a controller's response. It must fit a CreateTopics response with all configs of 10,000 topics.
 const MAX_REPLY_BYTES: usize = 64 << 20;
-
-/// What a connection to a controller is used for. Each purpose has its own TCP connection, so that
-/// a large snapshot never delays a heartbeat.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Purpose {
-    Requests,
-    /// Admin requests forwarded from clients. Retrying them is unsafe, so the broker keeps waiting for a slow
-    /// controller until the request times out or another controller [becomes active](Controllers::replaced).
-    Forwarding,
-    Session,
-    Watch,
-}
-
-/// Why an attempt to send a request to one controller failed.
-#[derive(Debug)]
-pub(crate) enum AttemptError {
-    /// The controller is not active. It may know the address of the active one.
-    NotActive(Option<String>),
-    /// The connection is still being established, so the request was not sent.
-    Connecting(String),
-    /// The request was not sent, or the controller rejected it without processing it.
-    Unsent(String),
-    /// The request was rejected for a reason that applies to every controller.
-    Denied(String),
-    /// The request was sent, and its outcome is unknown.
-    Unknown(String),
-}
 
 /// Finds the active controller and keeps the connections to controllers.
 pub(crate) struct Controllers {

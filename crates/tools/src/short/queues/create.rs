@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::kafka::key_value;
 use crate::output::complain;
 use crate::short::position::duration_ms;
-use crate::short::{LogRanges, find_partitions, groups};
+use crate::short::{LogRanges, find_partitions, group_lookup};
 
 const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
 /// Space for the headers that describe the failure.
@@ -123,7 +123,7 @@ pub async fn create(client: &Client, arguments: &Create, format: Format) -> Resu
     if arguments.config.iter().any(|(key, value)| key == topic::CLEANUP_POLICY.name() && value.contains("compact")) {
         return Err(Failure::Usage("a queue cannot be compacted, which would remove jobs".to_owned()));
     }
-    let queue = Queue::of(client, name, groups::find(client, name).await?).await?;
+    let queue = Queue::of(client, name, group_lookup::find(client, name).await?).await?;
     if queue.exists() && !queue.topics().is_empty() {
         if !arguments.if_not_exists {
             let remedy = format!("`raftsman kafka-configs --alter --group {name}` changes its settings");

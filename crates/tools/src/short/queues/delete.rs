@@ -12,8 +12,8 @@ use super::report::summary;
 use crate::dialog::{Format, confirm, printable};
 use crate::failure::Failure;
 use crate::output::complain;
+use crate::short::group_lookup::{self, check_inactive};
 use crate::short::group_report::check_all_listed;
-use crate::short::groups::{self, check_inactive};
 
 #[derive(Debug, Args)]
 pub struct Delete {
@@ -40,7 +40,7 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
         format!("Unfinished jobs: {jobs}. Dead letters: {letters}. Delete group {name}{parts} from {servers}");
     confirm(arguments.yes, &question)?;
     // A worker may have started while the question was open.
-    groups::find(client, name).await?.iter().try_for_each(check_inactive)?;
+    group_lookup::find(client, name).await?.iter().try_for_each(check_inactive)?;
     // Without the group, the finished jobs of a topic that cannot be deleted would run again.
     for topic in &topics {
         let failed = |why| Failure::Message(format!("cannot delete topic {topic}, so the queue is kept: {why}"));

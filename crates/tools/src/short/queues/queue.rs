@@ -9,7 +9,7 @@ use raftsman_settings::group;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 
 use crate::failure::Failure;
-use crate::short::{LogRanges, find_partitions, groups};
+use crate::short::{LogRanges, find_partitions, group_lookup};
 
 pub struct Queue {
     pub name: String,
@@ -21,7 +21,7 @@ pub struct Queue {
 impl Queue {
     /// Also finds a share group that was given a backoff or a dead-letter topic by hand.
     pub async fn find(client: &Client, name: &str) -> Result<Queue, Failure> {
-        let queue = Queue::of(client, name, groups::find(client, name).await?).await?;
+        let queue = Queue::of(client, name, group_lookup::find(client, name).await?).await?;
         if !queue.exists() {
             let remedy = "see `raftsman queues list` and `raftsman queues create`";
             return Err(Failure::Message(format!("there is no queue {name}; {remedy}")));
