@@ -61,6 +61,9 @@ async fn ask_broker(server: &Client, client: &Client, broker: &NodeDescription, 
     match if is_reachable { describe(client, Some(id), deadline).await } else { describe(server, None, deadline).await }
     {
         Response::Described(other) if !is_reachable && other.node_id != id => (id, Response::Unreachable),
+        Response::Failed(cause) if !is_reachable => {
+            (id, Response::Failed(format!("its address is unreachable, and the bootstrap server failed too: {cause}")))
+        }
         response => (id, response),
     }
 }
