@@ -91,8 +91,8 @@ impl<'a> StoredLog<'a> {
     }
 
     /// Verifies all checksums, and copies the log if there is a destination. Returns the transactions
-    /// that are open at the end of the log, which the copy lists as aborted. The result of `turn` is
-    /// held while a piece is in memory.
+    /// that are open at the end of the log, which the copy lists as aborted. `turn` returns a permit,
+    /// which is held while a piece is in memory. The caller uses it to limit the memory of concurrent calls.
     ///
     /// # Errors
     /// A request to the source or the destination failed, or an object is missing or corrupt.

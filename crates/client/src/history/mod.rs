@@ -48,8 +48,8 @@ pub struct History {
 }
 
 impl History {
-    /// Notes that a record is about to be sent, after all earlier ones of this partition. Its
-    /// result is unknown until [`settle`](History::settle).
+    /// Adds a record to the partition's send order. Call this before sending the record. Its outcome counts as
+    /// unknown until [`settle`](History::settle) is called.
     pub fn send(&mut self, partition: i32, name: impl Into<String>) {
         let name = name.into();
         let records = self.sent.entry(partition).or_default();
