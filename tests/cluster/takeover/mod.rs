@@ -95,6 +95,22 @@ fn a_closed_cluster_changes_sides_twice_under_the_same_clients() {
 }
 
 #[test]
+fn a_position_that_an_earlier_rollback_has_left_does_not_suspend_deletion() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    load(&cluster, 1).stop_and_check();
+    cluster.node(1).stop(WAIT_TIMEOUT).unwrap();
+    let copy = cluster.node(1).data().join("raftsman-metadata-position-copy");
+    let position = fs::read(&copy).unwrap();
+    give_back(&mut cluster.nodes);
+    assert!(!copy.exists());
+    fs::write(copy, position).unwrap();
+    cluster.start_nodes();
+    cluster.tools().wait_until_in_sync(TOPIC, 1);
+    let output = cluster.node(1).output();
+    assert!(!output.contains("its copy is used") && !output.contains("deletion is suspended"), "{output}");
+}
+
+#[test]
 fn a_node_that_is_given_up_joins_later() {
     let mut cluster = kafkas_cluster(3);
     let before = files(&cluster.node(1).data());

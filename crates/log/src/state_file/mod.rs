@@ -18,7 +18,7 @@ pub struct StateFile {
     layout: Layout,
     /// Whether a write is durable when it returns. Otherwise, a power loss can leave the file outdated or corrupt.
     is_synced: bool,
-    /// The name of a copy, which is read if the file is corrupt. The copy is not synced, so it can be outdated.
+    /// The name of a copy, which is read if the file is missing or corrupt. It is not synced, so it can be outdated.
     copy: Option<&'static str>,
 }
 
@@ -77,9 +77,11 @@ impl StateFile {
             Ok(self.layout.verify(&bytes).and_then(&decode).map_or(StoredState::Corrupt, StoredState::Intact))
         };
         let stored = read(self.name);
-        if matches!(stored, Ok(StoredState::Corrupt) | Err(_))
+        if !matches!(stored, Ok(StoredState::Intact(_)))
             && let Some(copy @ Ok(StoredState::Intact(_))) = self.copy.map(read)
         {
+            let path = self.path(directory);
+            tracing::warn!(file = %path.display(), "the file is missing, corrupt or unreadable, so its copy is used");
             return copy;
         }
         stored
@@ -104,7 +106,10 @@ impl StateFile {
     }
 
     /// Removes the file and its copy durably.
-    pub(crate) fn remove(self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn remove(self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
         for name in self.copy.into_iter().chain([self.name]) {
             remove_if_exists(fs, &directory.join(name))?;
         }

@@ -56,10 +56,12 @@ fn the_generation_survives_a_rollback_and_another_upgrade() {
 }
 
 #[test]
-fn the_copy_replaces_a_corrupt_or_unreadable_file() {
+fn the_copy_replaces_a_missing_corrupt_or_unreadable_file() {
     let file = StateFile::METADATA_POSITION;
     let fs = disk_with(file, CONTENT);
     fs.set_unreadable(&file.path(directory()), 0..1).unwrap();
+    assert_eq!(read(file, &fs), StoredState::Intact(CONTENT.to_vec()));
+    fs.remove_file(&file.path(directory())).unwrap();
     assert_eq!(read(file, &fs), StoredState::Intact(CONTENT.to_vec()));
     overwrite(&fs, file.name, b"corrupt");
     assert_eq!(read(file, &fs), StoredState::Intact(CONTENT.to_vec()));
@@ -80,6 +82,22 @@ fn invalid_content_is_corrupt_and_a_removed_file_is_missing() {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
+
+    /// Each step writes a number, and then removes or corrupts either the file or its copy.
+    #[test]
+    fn one_lost_file_of_two_loses_no_state(steps: Vec<(u64, bool, bool)>) {
+        let file = StateFile::METADATA_POSITION;
+        let fs = disk_with(file, CONTENT);
+        for (number, hits_copy, is_removed) in steps {
+            file.write(&fs, directory(), &number.to_be_bytes()).unwrap();
+            let name = file.copy.filter(|_| hits_copy).unwrap_or(file.name);
+            match is_removed {
+                true => fs.remove_file(&directory().join(name)).unwrap(),
+                false => overwrite(&fs, name, b"corrupt"),
+            }
+            prop_assert_eq!(read(file, &fs), StoredState::Intact(number.to_be_bytes().to_vec()));
+        }
+    }
 
     #[test]
     fn no_changed_byte_or_truncation_yields_other_content(number: u64, change in 1..=u8::MAX) {

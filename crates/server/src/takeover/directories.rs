@@ -11,6 +11,7 @@ use std::{fs, io};
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::METADATA_DIRECTORIES;
+use raftsman_log::StateFile;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
@@ -281,6 +282,13 @@ impl NodeDirectories {
         MetaProperties { has_joined: true, ..properties.clone() }
             .write(&RealFs::new(), &first.path)
             .map_err(TakeoverError::of)
+    }
+
+    /// Removes the positions in an earlier metadata log, which would suspend deletion. Release 0.3.0 leaves their
+    /// copies behind when it returns the directories to Kafka.
+    pub fn remove_metadata_positions(&self) -> Result<(), TakeoverError> {
+        let remove = |directory: &LogDirectory| StateFile::METADATA_POSITION.remove(&RealFs::new(), directory.path());
+        self.locked_log_dirs().try_for_each(remove).map_err(TakeoverError::of)
     }
 
     /// Adds the broker epoch to the clean shutdown marker, which Kafka before 3.7 leaves empty. The epoch tells the

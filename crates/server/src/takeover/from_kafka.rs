@@ -182,6 +182,7 @@ impl FromKafka {
         kafka: &KafkaMetadata,
     ) -> Result<Option<FirstMember>, TakeoverError> {
         self.directories.mark(&self.cluster_id, Handover::FromKafka)?;
+        self.directories.remove_metadata_positions()?;
         if std::mem::replace(&mut self.stage, Stage::Claimed) == Stage::Ready {
             tracing::info!(
                 "takeover: all nodes have agreed; Kafka does not start here before raftsman takeover --back"
