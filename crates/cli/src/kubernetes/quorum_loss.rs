@@ -63,7 +63,7 @@ impl Poller {
                 });
             }
             self.confirmed_at.send_replace(None);
-            std::thread::sleep(POLL_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of requests to Kubernetes
         }
     }
 
@@ -74,7 +74,7 @@ impl Poller {
             if began.elapsed() >= delay {
                 self.confirmed_at.send_replace(Some(Instant::now()));
             }
-            std::thread::sleep(POLL_INTERVAL);
+            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of requests to Kubernetes
             if requests.recv_timeout(MAX_CONFIRMATION_AGE).is_err() {
                 break;
             }
