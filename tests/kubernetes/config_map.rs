@@ -29,6 +29,7 @@ fn edits_of_the_config_map_reach_a_pod_but_upgrades_do_not() {
     assert_eq!(restart(), "xa=1 xb=1 xc=1\n", "the edits are reverted");
     edit();
     let edited = restart();
+    shell("! (trap '' XFSZ; ulimit -f 0; bash -e start.sh)"); // a failed write must not damage the merged file
 
     upgrade("config.xa=bad,config.xb=bad,config.xe=bad");
     assert_eq!(restart(), edited);
@@ -38,4 +39,9 @@ fn edits_of_the_config_map_reach_a_pod_but_upgrades_do_not() {
     assert_eq!(restart(), "xc=1 xa=2 xd=2\n");
     shell("echo xe=bad >raftsman/server.properties");
     assert_eq!(restart(), "xe=bad\n", "a replaced file applies as it is");
+
+    // After an upgrade from 0.3.0, the ConfigMap has older settings than a current pod.
+    upgrade("config.xa=old");
+    shell("cp raftsman/revisions raftsman-pod/revision; sed -i 1d raftsman/server.properties");
+    assert_eq!(restart(), "xb=1 xc=1 xa=1\n", "deleting the comment changes nothing");
 }

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Starts a node with its pod's settings, plus the manual edits of the ConfigMap. Helm's changes to the ConfigMap do not
 # apply, so a bad upgrade cannot reach old pods. This is a script so that it also works with the image of 0.3.0.
 edited=/etc/raftsman/server.properties
@@ -22,12 +23,17 @@ merge() {
   done <$edited
 }
 
-if [[ ! -f $original ]] || ! grep -q '^# Rendered by Helm' $edited; then
+is_outdated() { ! grep -qFf /etc/raftsman-pod/revision /etc/raftsman/revisions; }
+
+if [[ ! -f $original ]] || { is_outdated && ! grep -q '^# Rendered by Helm' $edited; }; then
   # The whole file was replaced.
-  cat $edited >$merged
-elif [[ -s $merged ]] && cmp -s $original $edited && ! grep -qFf /etc/raftsman-pod/revision /etc/raftsman/revisions; then
-  : # An upgrade has reverted the edits, but has not reached this pod.
+  cat $edited
+elif [[ -s $merged ]] && cmp -s $original $edited && is_outdated; then
+  # An upgrade has reverted the edits, but has not reached this pod.
+  cat $merged
 else
-  merge >$merged
-fi
+  merge
+fi >$merged.new
+# A later start must not reuse a partly written file.
+mv $merged.new $merged
 exec /usr/local/bin/raftsman kubernetes node $merged "$@"

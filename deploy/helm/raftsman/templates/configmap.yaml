@@ -12,7 +12,7 @@ Pods of the chart 0.3.0 read server.properties directly, so its settings do not 
   {{- end }}
 {{- end }}
 {{- $header := "# Rendered by Helm. Edits apply when a pod restarts. Unedited lines follow its annotation raftsman/server.properties.\n" }}
-{{- $settings := print $header ($inUse | default (include "raftsman.serverProperties" .) | trimPrefix $header | trim) -}}
+{{- $settings := print $header ($inUse | default (include "raftsman.serverProperties" .) | replace "\r\n" "\n" | trimPrefix $header | trim) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
