@@ -16,6 +16,8 @@ image:
   repository: raftsman
   # By default the chart's appVersion.
   tag: ""
+  # The image's release. Needed only for 0.3.0 under a custom tag.
+  version: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
   pullSecrets: []
@@ -52,6 +54,7 @@ serviceAccount:
   # For the pods' service account, for example to give it a role at a cloud provider.
   annotations: {}
   # Gives the brokers a token and a Role to read the controller pods, so that they stay ready without a quorum.
+  # Set it to false if you may not create Roles. The bootstrap Service can then be empty without a quorum.
   readControllerPods: true
 
 tls:

@@ -22,7 +22,17 @@
 
 {{/* Whether the values pin an image whose program lacks the newer probe and hooks. */}}
 {{- define "raftsman.hasOldImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" .Values.image.tag }}true{{ end }}
+{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" (and .Values.image.tag .Values.image.version | default .Values.image.tag) }}true{{ end }}
+{{- end }}
+
+{{/* Lines of bash that stop a container whose custom tag hides such an image. */}}
+{{- define "raftsman.imageCheck" -}}
+{{ if and .Values.image.tag (not (include "raftsman.hasOldImage" .)) -}}
+if /usr/local/bin/raftsman --version | grep -q '^raftsman 0[.]3[.]'; then
+  echo 'error: this image contains release 0.3: set image.version=0.3.0, or use a newer image' >&2
+  exit 1
+fi
+{{ end }}
 {{- end }}
 
 {{/* Whether brokers may ask Kubernetes if the quorum is lost. */}}

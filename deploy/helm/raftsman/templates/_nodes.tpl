@@ -73,7 +73,7 @@ spec:
   {{- end }}
   containers:
     - name: raftsman
-      command: [/bin/bash, -ec, {{ .Files.Get "files/start.sh" | replace "\r" "" | toJson }}, start]
+      command: [/bin/bash, -ec, {{ .Files.Get "files/start.sh" | print (include "raftsman.imageCheck" .) | replace "\r" "" | toJson }}, start]
       args:
         - --pod=$(POD_NAME)
         {{- include "raftsman.layout" . | nindent 8 }}

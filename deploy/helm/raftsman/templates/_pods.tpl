@@ -129,7 +129,11 @@ spec:
       {{- include "raftsman.pod" .root | nindent 6 }}
       containers:
         - name: {{ .name }}
-          command: {{ prepend .command "/usr/local/bin/raftsman" | toJson }}
+          {{- $command := prepend .command "/usr/local/bin/raftsman" }}
+          {{- with include "raftsman.imageCheck" .root | replace "\r" "" }}
+            {{- $command = concat (list "/bin/bash" "-ec" (print . `exec "$@"`) "start") $command }}
+          {{- end }}
+          command: {{ toJson $command }}
           args: {{ toJson .arguments }}
           {{- with .env }}
           env: {{ toJson . }}
