@@ -53,9 +53,6 @@ apply:
 serviceAccount:
   # For the pods' service account, for example to give it a role at a cloud provider.
   annotations: {}
-  # Gives the brokers a token and a Role to read the controller pods, so that they stay ready without a quorum.
-  # Set it to false if you may not create Roles. The bootstrap Service can then be empty without a quorum.
-  readControllerPods: true
 
 tls:
   # A Secret with tls.key, tls.crt and ca.crt. It encrypts all ports except the one for probes and metrics.

@@ -18,11 +18,6 @@ const LIMITS: HttpLimits = HttpLimits {
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// This pod's namespace, or `None` if no service account is mounted.
-pub fn namespace() -> Option<String> {
-    std::fs::read_to_string(format!("{ACCOUNT}/namespace")).ok()
-}
-
 /// The object at `path`, or `None` if there is none.
 pub async fn get(path: &str) -> Result<Option<Value>, Failure> {
     request(Verb::Read, path).await

@@ -63,8 +63,12 @@ impl Layout {
         format!("{}-{}", self.set_name(!member.is_broker), member.index)
     }
 
+    pub fn host(&self, member: Member) -> String {
+        format!("{}.{}", self.pod_name(member), self.domain)
+    }
+
     pub fn address(&self, member: Member, port: u16) -> String {
-        format!("{}.{}:{port}", self.pod_name(member), self.domain)
+        format!("{}:{port}", self.host(member))
     }
 
     pub fn voting_members(&self) -> impl Iterator<Item = Member> {

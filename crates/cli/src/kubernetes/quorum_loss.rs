@@ -2,39 +2,58 @@
 //!
 //! A broker in a network partition must fail its readiness probe, so that no other pod is evicted. If most controller
 //! pods are unready instead, they already block evictions, and clients need the broker. Only Kubernetes can distinguish
-//! the two cases, so a broker asks it while no controller responds.
+//! the two cases, so a broker looks up the ready pods while no controller responds. It uses DNS, because the API would
+//! need a Role, which not every user who installs the chart may create.
 
+use std::io::ErrorKind;
+use std::net::{IpAddr, ToSocketAddrs};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{LazyLock, Once};
 use std::time::{Duration, Instant};
 
+use clap::Args;
+use raftsman_net::{Security, connect};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::block_on;
 use tokio::sync::watch;
 
-use super::api;
-use super::layout::{Layout, Member};
-use super::rollout::{Pod, State};
+use super::layout::{CONTROLLER_PORT, Layout, Member};
+use super::rollout::State;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A broker that loses contact with Kubernetes must become unready again.
 const MAX_CONFIRMATION_AGE: Duration = Duration::from_secs(5);
 /// Enough for another pod to pass its probe, and for Kubernetes to publish that.
-const STAGGER: Duration = Duration::from_secs(4);
+const PUBLISH_DELAY: Duration = Duration::from_secs(4);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(250);
+
+#[derive(Debug, Args)]
+pub struct QuorumLossArguments {
+    /// A headless Service with the ready pods. A broker stays ready if that Service lacks most controllers.
+    #[arg(long, value_name = "HOST")]
+    ready_host: Option<String>,
+    /// For how long the cluster's DNS caches a response.
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+    dns_cache_seconds: u32,
+}
 
 struct Poller {
-    namespace: String,
+    ready_host: String,
+    /// The time until other pods see that a pod is ready.
+    stagger: Duration,
     member: Member,
-    /// The names and members of all controller pods.
+    own_host: String,
+    /// The hosts and members of all controller pods.
     controllers: Vec<(String, Member)>,
     confirmed_at: watch::Sender<Option<Instant>>,
 }
 
-pub fn install_check(layout: &Layout, member: Member) {
-    let Some(namespace) = api::namespace() else { return };
-    let controllers = layout.voting_members().map(|it| (layout.pod_name(it), it)).collect();
+pub fn install_check(arguments: &QuorumLossArguments, layout: &Layout, member: Member) {
+    let Some(ready_host) = arguments.ready_host.clone() else { return };
+    let stagger = Duration::from_secs(arguments.dns_cache_seconds.into()) + PUBLISH_DELAY;
+    let controllers = layout.voting_members().map(|it| (layout.host(it), it)).collect();
     let (confirmed_at, confirmation) = watch::channel(None);
-    let poller = Poller { namespace, member, controllers, confirmed_at };
+    let poller = Poller { ready_host, stagger, member, own_host: layout.host(member), controllers, confirmed_at };
     let requests = LazyLock::new(move || poller.spawn());
     raftsman_server::set_quorum_loss_check(Box::new(move || {
         // If the channel is full, a poll is already pending.
@@ -58,23 +77,23 @@ impl Poller {
             if let Err(why) = self.confirm_while_lost(requests) {
                 warning.call_once(|| {
                     tracing::warn!(
-                        "cannot read the controller pods, so this pod may be unready without a quorum: {why}"
+                        "cannot look up the controller pods, so this pod may be unready without a quorum: {why}"
                     );
                 });
             }
             self.confirmed_at.send_replace(None);
-            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of requests to Kubernetes
+            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of DNS queries
         }
     }
 
     /// Returns when most controller pods are ready, or the probe has stopped asking.
     fn confirm_while_lost(&self, requests: &Receiver<()>) -> Result<(), Failure> {
         let began = Instant::now();
-        while let Some(delay) = delay_until_ready(self.member, &block_on(self.read_controllers())?) {
-            if began.elapsed() >= delay {
+        while let Some(ahead) = pods_ahead(self.member, &self.read_controllers()?) {
+            if began.elapsed() >= self.stagger * ahead {
                 self.confirmed_at.send_replace(Some(Instant::now()));
             }
-            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of requests to Kubernetes
+            std::thread::sleep(POLL_INTERVAL); // tidy: limits the rate of DNS queries
             if requests.recv_timeout(MAX_CONFIRMATION_AGE).is_err() {
                 break;
             }
@@ -82,25 +101,55 @@ impl Poller {
         Ok(())
     }
 
-    async fn read_controllers(&self) -> Result<Vec<(Member, State)>, Failure> {
+    fn read_controllers(&self) -> Result<Vec<(Member, State)>, Failure> {
+        let ready = addresses_of(&self.ready_host)?;
         let mut states = Vec::new();
-        for (name, member) in &self.controllers {
-            let object = api::get(&format!("/api/v1/namespaces/{}/pods/{name}", self.namespace)).await?;
-            states.push((*member, Pod::of(name.clone(), *member, &object.unwrap_or_default(), "").state));
+        for (host, member) in &self.controllers {
+            let state = match addresses_of(host)?.first() {
+                Some(address) if ready.contains(address) => State::Ready,
+                Some(address) if !refuses_connections(*address)? => State::Unready,
+                _ => State::Down,
+            };
+            states.push((*member, state));
         }
-        Ok(states)
+        // A DNS server that has lost its records would report all pods as down.
+        match addresses_of(&self.own_host)?.is_empty() {
+            true => Err(Failure::system(&self.own_host)(ErrorKind::NotFound.into())),
+            false => Ok(states),
+        }
     }
 }
 
+/// Returns no addresses only if DNS has responded that there are none.
+fn addresses_of(host: &str) -> Result<Vec<IpAddr>, Failure> {
+    // The standard library exposes only the messages of EAI_NONAME and EAI_NODATA.
+    const ABSENT: [&str; 2] = ["Name or service not known", "No address associated with hostname"];
+    // The final dot skips the search domains.
+    match (format!("{}.", host.trim_end_matches('.')), 0).to_socket_addrs() {
+        Ok(addresses) => Ok(addresses.map(|address| address.ip()).collect()),
+        Err(error) if ABSENT.iter().any(|message| error.to_string().ends_with(message)) => Ok(Vec::new()),
+        Err(error) => Err(Failure::system(host)(error)),
+    }
+}
+
+fn refuses_connections(address: IpAddr) -> Result<bool, Failure> {
+    let host = address.to_string();
+    block_on(async {
+        let outcome =
+            tokio::time::timeout(CONNECT_TIMEOUT, connect(&host, CONTROLLER_PORT, &Security::Plaintext)).await;
+        Ok(matches!(outcome, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused))
+    })
+}
+
 /// Returns `None` unless most controllers are unready, not counting `me`. Running controllers that cannot reach each
-/// other would all become ready together and allow an eviction, so lower IDs go first.
-fn delay_until_ready(me: Member, controllers: &[(Member, State)]) -> Option<Duration> {
+/// other would all become ready together and allow an eviction, so this counts those with lower IDs, which go first.
+fn pods_ahead(me: Member, controllers: &[(Member, State)]) -> Option<u32> {
     let unready = controllers.iter().filter(|(it, state)| it.node_id() != me.node_id() && *state != State::Ready);
     if 2 * unready.clone().count() <= controllers.len() {
         return None;
     }
     let ahead = unready.filter(|(it, state)| me.is_controller && it.index < me.index && *state == State::Unready);
-    Some(ahead.map(|_| STAGGER).sum())
+    Some(ahead.count() as u32)
 }
 
 #[cfg(test)]
@@ -111,7 +160,7 @@ mod tests {
     #[test]
     fn a_broker_is_ready_only_if_other_pods_block_evictions() {
         let member = |index| Member { index, is_broker: true, is_controller: index < 3 };
-        for (me, states, turns) in [
+        for (me, states, expected) in [
             (0, [Unready, Ready, Ready], None),
             (1, [Ready, Unready, Unready], None),
             (3, [Down, Ready, Ready], None),
@@ -121,8 +170,7 @@ mod tests {
             (3, [Unready; 3], Some(0)),
         ] {
             let controllers = Vec::from_iter((0..3).map(member).zip(states));
-            let expected = turns.map(|turns: u32| STAGGER * turns);
-            assert_eq!(delay_until_ready(member(me), &controllers), expected, "{me} {states:?}");
+            assert_eq!(pods_ahead(member(me), &controllers), expected, "{me} {states:?}");
         }
     }
 }

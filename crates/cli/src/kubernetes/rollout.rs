@@ -88,7 +88,7 @@ impl Target {
 
 impl Pod {
     /// `object` is null if the pod is missing.
-    pub fn of(name: String, member: Member, object: &Value, revision: &str) -> Pod {
+    fn of(name: String, member: Member, object: &Value, revision: &str) -> Pod {
         let named = |list: &Value, key: &str, name: &str| {
             list.as_array().into_iter().flatten().find(|it| it[key] == name).cloned().unwrap_or_default()
         };

@@ -35,11 +35,6 @@ fi
 {{ end }}
 {{- end }}
 
-{{/* Whether brokers may ask Kubernetes if the quorum is lost. */}}
-{{- define "raftsman.readsControllerPods" -}}
-{{ if and (ne (toString (.Values.serviceAccount).readControllerPods) "false") (not (include "raftsman.hasOldImage" .)) }}true{{ end }}
-{{- end }}
-
 {{/* The protocol of a listener for clients that has no `authentication`. */}}
 {{- define "raftsman.defaultProtocol" -}}
 {{ if .Values.users.existingSecret }}SASL_SSL{{ else if .Values.tls.existingSecret }}SSL{{ else }}PLAINTEXT{{ end }}

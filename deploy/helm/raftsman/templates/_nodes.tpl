@@ -34,7 +34,7 @@
 {{- $rackLabel := and $isBroker .Values.rackLabel -}}
 spec:
   serviceAccountName: {{ $name }}
-  automountServiceAccountToken: {{ not (empty (or $rackLabel (and $isBroker (include "raftsman.readsControllerPods" .)))) }}
+  automountServiceAccountToken: {{ not (empty $rackLabel) }}
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
   {{- include "raftsman.pod" . | nindent 2 }}
   {{- with .Values.topologySpreadConstraints }}
@@ -83,6 +83,10 @@ spec:
         {{- with $rackLabel }}
         - --rack-label={{ . }}
         - --machine=$(MACHINE_NAME)
+        {{- end }}
+        {{- if not (include "raftsman.hasOldImage" .) }}
+        - --ready-host={{ $name }}-ready.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+        - --dns-cache-seconds={{ hasKey .Values "dnsCacheSeconds" | ternary .Values.dnsCacheSeconds 30 | int }}
         {{- end }}
       env:
         {{- include "raftsman.nodeEnv" . | nindent 8 }}

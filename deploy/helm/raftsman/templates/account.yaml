@@ -6,29 +6,6 @@ metadata:
   {{- with (.Values.serviceAccount).annotations }}
   annotations: {{ toJson . }}
   {{- end }}
-{{- if include "raftsman.readsControllerPods" . }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- include "raftsman.metadata" (list . "-quorum") | nindent 2 }}
-rules:
-  - apiGroups: [""]
-    resources: [pods]
-    verbs: [get]
-    resourceNames:
-      {{- range until (int .Values.controllers) }}
-      - {{ $name }}{{ if ($.Values.dedicatedControllers).enabled }}-controller{{ end }}-{{ . }}
-      {{- end }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- include "raftsman.metadata" (list . "-quorum") | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-quorum}
-subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
-{{- end }}
 {{- if .Values.rackLabel }}
 {{- $role := printf "%s:%s:racks" .Release.Namespace $name | quote }}
 ---
