@@ -162,6 +162,11 @@ fn the_config_map_can_be_edited_and_the_service_outlasts_the_quorum() {
         wait_until_ready();
 
         run("kubectl cordon machine && kubectl delete pod kafka-0 kafka-1 --grace-period 1");
+        // Until the cached responses expire, pod 2 cannot tell this from a network partition.
+        wait_until("DNS to drop the pods", WAIT_TIMEOUT, || {
+            let host = |pod| format!("kafka-{pod}.kafka-nodes.default.svc.cluster.local");
+            try_run(&format!("sleep 1; getent hosts {} || getent hosts {}", host(0), host(1))).is_err()
+        });
         // Pending pods have no such condition.
         assert_readiness_settles("True");
         assert!(!may_evict("kafka-2"));
@@ -178,7 +183,8 @@ fn assert_readiness_settles(expected: &str) {
         std::thread::sleep(Duration::from_secs(1));
         of_pods(r#".status.conditions[?(@.type=="Ready")].status"#).join(" ")
     };
-    wait_until(expected, WAIT_TIMEOUT, || readiness() == expected);
+    // A failed probe takes a few seconds to change the condition.
+    wait_until(expected, WAIT_TIMEOUT, || (0..5).all(|_| readiness() == expected));
     for _ in 0..20 {
         assert_eq!(readiness(), expected);
     }
