@@ -106,14 +106,15 @@ impl CountedCluster {
     /// Runs a step for each round.
     ///
     /// # Panics
-    /// If a step returns false.
+    /// If a step returns false, or the binary is linked statically.
     pub fn count(&self, rounds: i64, step: impl Fn(i64) -> bool) -> Rounds {
         let mut totals = vec![self.totals()];
-        assert!(totals[0][0] > 0, "nothing is counted: the binary is not linked dynamically to glibc");
         for round in 0..rounds {
             assert!(step(round), "the request of round {round} failed");
             totals.push(self.totals());
         }
+        // The counters are never zero, because they include the programs that start the nodes.
+        assert_ne!(self.totals(), totals[0], "nothing is counted: the binary is not linked dynamically to glibc");
         let [allocations, copied_bytes] = [0, 1].map(|kind| {
             let mut each = Vec::from_iter(totals.windows(2).map(|two| two[1][kind].saturating_sub(two[0][kind])));
             each.sort_unstable();
