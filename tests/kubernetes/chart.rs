@@ -69,10 +69,7 @@ fn the_values_of_the_release_work_without_the_newer_defaults() {
     }
     for tag in ["0.3.0", "v0.3", "custom,image.version=0.3.0"] {
         let pinned = render(&format!("--set image.tag={tag}")).unwrap();
-        assert!(
-            ["/in-sync", "--revision", "--properties", "--ready-host"].iter().all(|newer| !pinned.contains(newer)),
-            "{tag}"
-        );
+        assert!(["/in-sync", "--revision", "--properties"].iter().all(|newer| !pinned.contains(newer)), "{tag}");
     }
 }
 

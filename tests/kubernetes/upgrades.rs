@@ -5,8 +5,8 @@ use std::time::Duration;
 use raftsman_testkit::{Access, Tools, WAIT_TIMEOUT, released_binary, repository, wait_until, wait_until_some};
 
 use super::rig::{
-    Options, SERVICE, assert_has, check_load, check_pods, in_kubernetes, in_kubernetes_with, install, of_pods, run,
-    start_load, start_load_on, try_run, upgrade,
+    MACHINE, Options, SERVICE, assert_has, check_load, check_pods, in_kubernetes, in_kubernetes_with, install, of_pods,
+    run, start_load, start_load_on, try_run, upgrade,
 };
 
 const RELEASE: &str = "afd9d94";
@@ -146,29 +146,7 @@ fn the_config_map_can_be_edited_and_the_service_outlasts_the_quorum() {
         tool("kafka-topics --create --topic single --replica-assignment 2").unwrap();
         tool("kafka-console-producer --topic single <<<record").unwrap();
 
-        // Pod 2 still reaches Kubernetes, but no other node.
-        let addresses = of_pods(".status.podIP");
-        let route = |verb: &str| {
-            let namespace =
-                "$(for it in /run/netns/*; do nsenter --net=$it ip -o address show to $own | sed s,.*,$it,; done)";
-            for peer in &addresses[..2] {
-                run(&format!("own={}; nsenter --net={namespace} ip route {verb} blackhole {peer}", addresses[2]));
-            }
-        };
-        route("add");
-        assert_readiness_settles("True True False");
-        assert!(!may_evict("kafka-0"));
-        route("delete");
-        wait_until_ready();
-
-        run("kubectl cordon machine && kubectl delete pod kafka-0 kafka-1 --grace-period 1");
-        // Until the cached responses expire, pod 2 cannot tell this from a network partition.
-        wait_until("DNS to drop the pods", WAIT_TIMEOUT, || {
-            let host = |pod| format!("kafka-{pod}.kafka-nodes.default.svc.cluster.local");
-            try_run(&format!("sleep 1; getent hosts {} || getent hosts {}", host(0), host(1))).is_err()
-        });
-        // Pending pods have no such condition.
-        assert_readiness_settles("True");
+        remove_two_controllers();
         assert!(!may_evict("kafka-2"));
         let records = tool("kafka-console-consumer --topic single --partition 0 --offset 0 --max-messages 1");
         assert_eq!(records.unwrap(), "record\n");
@@ -177,16 +155,76 @@ fn the_config_map_can_be_edited_and_the_service_outlasts_the_quorum() {
     });
 }
 
-/// Waits for these conditions `Ready` of the pods, and checks that they outlast a broker's session.
+#[test]
+#[ignore = "long: starts a Kubernetes"]
+fn a_partitioned_broker_blocks_evictions_when_the_quorum_returns() {
+    in_kubernetes_with(&Options { dns_cache_seconds: 15, other_program: None }, || {
+        install("dnsCacheSeconds=15");
+        Tools::at(access()).create_topic("orders", 3, 3);
+        // Pod 2 still reaches Kubernetes and DNS, but no other pod.
+        let routes = |verb: &str| {
+            let own = &of_pods(".status.podIP").pop().expect("pod 2 has an address");
+            let namespace = format!(
+                "$(for it in /run/netns/*; do nsenter --net=$it ip -o address show to {own} | sed s,.*,$it,; done)"
+            );
+            for route in [&format!("{MACHINE} dev eth0"), "blackhole 10.88.0.0/25"] {
+                run(&format!("nsenter --net={namespace} ip route {verb} {route}"));
+            }
+        };
+        routes("add");
+        assert_readiness_settles("True True False");
+        signal("kafka-0", "STOP");
+        signal("kafka-1", "STOP");
+        assert_readiness_settles("False False False");
+        signal("kafka-0", "CONT");
+        signal("kafka-1", "CONT");
+        assert_no_eviction_until_two_pods_are_ready();
+
+        remove_two_controllers();
+        run("kubectl uncordon machine");
+        assert_no_eviction_until_two_pods_are_ready();
+        routes("delete");
+        wait_until_ready();
+    });
+}
+
+/// Returns when pod 2 is ready without them.
+fn remove_two_controllers() {
+    run("kubectl cordon machine && kubectl delete pod kafka-0 kafka-1 --grace-period 1");
+    // Until the cached responses expire, pod 2 cannot tell this from a network partition.
+    wait_until("DNS to drop the pods", WAIT_TIMEOUT, || {
+        let host = |pod| format!("kafka-{pod}.kafka-nodes.default.svc.cluster.local");
+        try_run(&format!("sleep 1; getent hosts {} || getent hosts {}", host(0), host(1))).is_err()
+    });
+    // Pending pods have no such condition.
+    assert_readiness_settles("True");
+}
+
+fn assert_no_eviction_until_two_pods_are_ready() {
+    wait_until("only pod 2 to be unready", WAIT_TIMEOUT, || {
+        let conditions = readiness();
+        // Kubernetes always allows the eviction of a pod that does not run yet.
+        let runs = of_pods(".status.phase") == ["Running"; 3];
+        assert!(!runs || !(may_evict("kafka-0") || may_evict("kafka-1")), "ready: {conditions}");
+        conditions == "True True False"
+    });
+}
+
+/// The condition `Ready` of each pod.
+fn readiness() -> String {
+    of_pods(r#".status.conditions[?(@.type=="Ready")].status"#).join(" ")
+}
+
+/// Waits for this [`readiness`], and checks that it outlasts a broker's session.
 fn assert_readiness_settles(expected: &str) {
-    let readiness = || {
+    let next = || {
         std::thread::sleep(Duration::from_secs(1));
-        of_pods(r#".status.conditions[?(@.type=="Ready")].status"#).join(" ")
+        readiness()
     };
     // A failed probe takes a few seconds to change the condition.
-    wait_until(expected, WAIT_TIMEOUT, || (0..5).all(|_| readiness() == expected));
+    wait_until(expected, WAIT_TIMEOUT, || (0..5).all(|_| next() == expected));
     for _ in 0..20 {
-        assert_eq!(readiness(), expected);
+        assert_eq!(next(), expected);
     }
 }
 

@@ -19,7 +19,7 @@ type QuorumLossCheck = Box<dyn Fn() -> bool + Send + Sync>;
 
 static QUORUM_LOSS_CHECK: OnceLock<QuorumLossCheck> = OnceLock::new();
 
-/// Sets, once for the process, how `/in-sync?limit=N` learns that most controllers are down. The node itself cannot
+/// Sets, once for the process, how `/in-sync?limit=N` learns that most controllers are gone. The node itself cannot
 /// distinguish that from its own network partition. `check` must not block.
 pub fn set_quorum_loss_check(check: QuorumLossCheck) {
     QUORUM_LOSS_CHECK.get_or_init(|| check);
@@ -27,7 +27,7 @@ pub fn set_quorum_loss_check(check: QuorumLossCheck) {
 
 /// With `?limit=N`, only the N brokers with the highest IDs fail for being behind. Two are enough to block every
 /// eviction, and the others keep a Kubernetes Service from losing all its endpoints. For the same reason, the
-/// probe then equals `/ready` while most controllers are known to be down.
+/// probe then equals `/ready` while most controllers are known to be gone.
 pub(crate) async fn in_sync(State(node): State<NodeHandles>, query: Query) -> (StatusCode, String) {
     let Ok(limit @ (None | Some(1..))) = query.number::<usize>("limit") else {
         return (StatusCode::BAD_REQUEST, "limit must be an integer, 1 or more\n".to_owned());

@@ -2,7 +2,7 @@
 //!
 //! Reading order: [`layout`] (names and ports), [`node`] (a pod's own settings), then the hooks
 //! [`before_upgrade`] and [`after_upgrade`], which share [`release`]. [`rollout`] decides whether pods may restart,
-//! and [`quorum_loss`] keeps brokers ready without a quorum.
+//! and [`quorum_loss`] keeps brokers ready while most controllers are gone.
 
 mod after_upgrade;
 mod api;

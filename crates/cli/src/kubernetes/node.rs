@@ -27,8 +27,6 @@ pub struct NodeArguments {
     pod: String,
     #[command(flatten)]
     shared: SharedArguments,
-    #[command(flatten)]
-    quorum_loss: quorum_loss::QuorumLossArguments,
     /// Kubernetes node label to use as broker.rack.
     #[arg(long, value_name = "LABEL", requires = "machine")]
     rack_label: Option<String>,
@@ -57,7 +55,7 @@ pub fn run(arguments: &NodeArguments, log_level: Option<&str>) -> Result<ExitCod
     if let Some((machine, label)) = arguments.machine.as_ref().zip(arguments.rack_label.as_ref()) {
         node.overrides.push((node::BROKER_RACK.name().to_owned(), rack(machine, label)?));
     }
-    quorum_loss::install_check(&arguments.quorum_loss, layout, arguments.member()?);
+    quorum_loss::install_check(layout, arguments.member()?);
     Ok(server::run(&node, log_level))
 }
 

@@ -84,10 +84,6 @@ spec:
         - --rack-label={{ . }}
         - --machine=$(MACHINE_NAME)
         {{- end }}
-        {{- if not (include "raftsman.hasOldImage" .) }}
-        - --ready-host={{ $name }}-ready.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
-        - --dns-cache-seconds={{ hasKey .Values "dnsCacheSeconds" | ternary .Values.dnsCacheSeconds 30 | int }}
-        {{- end }}
       env:
         {{- include "raftsman.nodeEnv" . | nindent 8 }}
       ports:
@@ -118,7 +114,8 @@ spec:
       # Two unready pods block all of them, so the limit keeps the other brokers in the Service.
       readinessProbe:
         httpGet: {path: "{{ if include "raftsman.hasOldImage" . }}/ready{{ else }}/in-sync?limit=2{{ end }}", port: metrics}
-        initialDelaySeconds: {{ include "raftsman.dnsDelay" . }}
+        # A broker that is ready only because this pod was gone needs the additional seconds to become unready.
+        initialDelaySeconds: {{ add .Values.dnsCacheSeconds 10 }}
         periodSeconds: 1
         timeoutSeconds: 2
       resources: {{ and (not $isBroker) .Values.dedicatedControllers.resources | default .Values.resources | toJson }}

@@ -1,8 +1,3 @@
-{{/* The seconds after a pod's start until everybody resolves its name. Kubernetes takes a few to publish the address. */}}
-{{- define "raftsman.dnsDelay" -}}
-{{ if .Values.dnsCacheSeconds }}{{ add .Values.dnsCacheSeconds 5 }}{{ else }}0{{ end }}
-{{- end }}
-
 {{/* Settings that `config` may replace. */}}
 {{- define "raftsman.defaultSettings" -}}
 {{- $copies := min 3 .Values.replicas }}
@@ -15,7 +10,7 @@ min.insync.replicas: {{ $inSync }}
 transaction.state.log.min.isr: {{ $inSync }}
 share.coordinator.state.topic.min.isr: {{ $inSync }}
 {{- /* A broker can be in sync while its clients still have its previous address. */}}
-leader.imbalance.check.interval.seconds: {{ max 10 (include "raftsman.dnsDelay" .) }}
+leader.imbalance.check.interval.seconds: {{ max 10 (add .Values.dnsCacheSeconds 5) }}
 {{- if or .Values.tls.existingSecret .Values.external.tlsSecret }}
 ssl.allow.san.changes: true
 {{- end }}

@@ -27,18 +27,6 @@ spec:
     - {name: controller, port: 9093}
     - {name: nodes, port: 9094}
     - {name: metrics, port: 8080}
----
-# A broker without a controller resolves this name to learn which pods are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  {{- include "raftsman.metadata" (list . "-ready") | nindent 2 }}
-spec:
-  clusterIP: None
-  selector:
-    {{- include "raftsman.selector" . | nindent 4 }}
-  ports:
-    - {name: controller, port: 9093}
 {{- $external := .Values.external }}
 {{- if $external.enabled }}
 {{- range $index := until (int .Values.replicas) }}
