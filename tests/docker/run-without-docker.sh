@@ -3,7 +3,7 @@
 # usage: run-without-docker.sh FOLDER PROGRAM USER:GROUP [--volume SOURCE PATH]... [NAME=VALUE...] COMMAND...
 # PROGRAM takes the place of Raftsman's.
 set -euo pipefail
-if [ $$ != 1 ]; then exec unshare --mount --pid --net --uts --fork --kill-child bash "$0" "$@"; fi
+if [ $$ != 1 ]; then exec unshare --mount --propagation slave --pid --net --uts --fork --kill-child bash "$0" "$@"; fi
 root=$1 program=$2 user=$3
 shift 3
 while [ "$1" = --volume ]; do

@@ -8,7 +8,9 @@
 # settings and cgroups are read-only, so only LOGS stays on the machine. The command gets helm, kubectl and the cluster's DNS.
 set -euo pipefail
 if [ "$1" != --isolated ]; then
-  exec setpriv --pdeathsig KILL unshare --net --mount --pid --uts --ipc --fork --kill-child --mount-proc bash "$0" --isolated "$@"
+  # A disk that another test unmounts must not stay mounted here.
+  exec setpriv --pdeathsig KILL unshare --net --mount --propagation slave --pid --uts --ipc --fork --kill-child --mount-proc \
+    bash "$0" --isolated "$@"
 fi
 [ $$ = 1 ]
 repository=$(realpath "$(dirname "$0")/../..") tools=$(realpath "$2") program=$(realpath "$3") logs=$(realpath "$4")

@@ -36,7 +36,7 @@ case ${1:-} in
     # The default processor has pointer authentication, which is slow to emulate.
     export QEMU_LD_PREFIX=/usr/aarch64-linux-gnu QEMU_CPU=neoverse-n1
     # shellcheck disable=SC2016
-    exec unshare --map-root-user --mount sh -ec '
+    exec unshare --map-root-user --mount --propagation slave sh -ec '
       mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
       printf %s "$0" >/proc/sys/fs/binfmt_misc/register
       exec "$@"' "$rule" "$target/cross/$arm64/debug/raftsman" "${@:2}"
