@@ -5,6 +5,7 @@ mod chart;
 mod closed;
 mod config_map;
 mod open;
+mod outages;
 mod production;
 mod rig;
 mod upgrades;

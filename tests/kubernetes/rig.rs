@@ -155,3 +155,25 @@ pub fn check_load(load: Load) {
     let report = load.stop_and_check();
     eprintln!("{} records, the longest wait was {:?}", report.history.len(), report.longest_wait);
 }
+
+pub fn access() -> Access {
+    Access::from(format!("{SERVICE}:9092"))
+}
+
+pub fn wait_until_ready() {
+    run("kubectl rollout status statefulset/kafka --timeout 5m");
+    run("kubectl wait --for jsonpath={.status.readyReplicas}=3 statefulset/kafka --timeout 3m");
+}
+
+/// Asks whether a drain may evict the pod.
+pub fn may_evict(pod: &str) -> bool {
+    let eviction = format!(r#"{{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {{"name": "{pod}"}}}}"#);
+    let path = format!("/api/v1/namespaces/default/pods/{pod}/eviction?dryRun=All");
+    let result = try_run(&format!("kubectl create --raw '{path}' --filename - <<<'{eviction}'"));
+    result.inspect_err(|error| assert_has(error, "disruption budget")).is_ok()
+}
+
+pub fn signal(pod: &str, signal: &str) {
+    let id = run(&format!("kubectl get pod {pod} -o 'jsonpath={{.status.containerStatuses[0].containerID}}'"));
+    run(&format!("ctr --namespace k8s.io task kill --signal {signal} {}", id.trim_start_matches("containerd://")));
+}

@@ -2,39 +2,17 @@
 
 use std::time::Duration;
 
-use raftsman_testkit::{Access, Tools, WAIT_TIMEOUT, released_binary, repository, wait_until, wait_until_some};
+use raftsman_testkit::{Tools, WAIT_TIMEOUT, released_binary, repository, wait_until, wait_until_some};
 
 use super::rig::{
-    MACHINE, Options, SERVICE, assert_has, check_load, check_pods, in_kubernetes, in_kubernetes_with, install, of_pods,
-    run, start_load, start_load_on, try_run, upgrade,
+    Options, access, assert_has, check_load, check_pods, in_kubernetes, in_kubernetes_with, install, may_evict,
+    of_pods, run, signal, start_load, start_load_on, try_run, upgrade, wait_until_ready,
 };
 
 const RELEASE: &str = "afd9d94";
 
-fn access() -> Access {
-    Access::from(format!("{SERVICE}:9092"))
-}
-
 fn try_upgrade(flags: &str) -> Result<String, String> {
     try_run(&format!("helm upgrade kafka \"$CHART\" --reuse-values {flags}"))
-}
-
-fn wait_until_ready() {
-    run("kubectl rollout status statefulset/kafka --timeout 5m");
-    run("kubectl wait --for jsonpath={.status.readyReplicas}=3 statefulset/kafka --timeout 3m");
-}
-
-/// Asks whether a drain may evict the pod.
-fn may_evict(pod: &str) -> bool {
-    let eviction = format!(r#"{{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {{"name": "{pod}"}}}}"#);
-    let path = format!("/api/v1/namespaces/default/pods/{pod}/eviction?dryRun=All");
-    let result = try_run(&format!("kubectl create --raw '{path}' --filename - <<<'{eviction}'"));
-    result.inspect_err(|error| assert_has(error, "disruption budget")).is_ok()
-}
-
-fn signal(pod: &str, signal: &str) {
-    let id = run(&format!("kubectl get pod {pod} -o 'jsonpath={{.status.containerStatuses[0].containerID}}'"));
-    run(&format!("ctr --namespace k8s.io task kill --signal {signal} {}", id.trim_start_matches("containerd://")));
 }
 
 /// The flag that a rejection names.
@@ -129,103 +107,6 @@ fn an_override_repairs_a_cluster_that_is_down() {
     let flag = override_in(&rejection);
     try_upgrade(&format!("--set resources.requests.memory=100Mi {flag} --wait --timeout 4m")).expect("overridden");
     wait_until_ready();
-}
-
-#[test]
-#[ignore = "long: starts a Kubernetes"]
-fn the_config_map_can_be_edited_and_the_service_outlasts_the_quorum() {
-    in_kubernetes(|| {
-        install("config.num.partitions=2");
-        run("kubectl get configmap kafka -o yaml | sed s/num.partitions=2/num.partitions=5/ | kubectl replace -f -");
-        run("kubectl delete pod kafka-2 && kubectl wait --for create pod/kafka-2");
-        run("kubectl wait --for condition=Ready pod/kafka-2 --timeout 2m");
-        let tool =
-            |line: &str| try_run(&format!("timeout 60 \"$RAFTSMAN_BINARY\" {line} --bootstrap-server {SERVICE}:9092"));
-        assert_has(&tool("kafka-configs --describe --all --broker 2").unwrap(), "num.partitions=5");
-        Tools::at(access()).create_topic("orders", 3, 3);
-        tool("kafka-topics --create --topic single --replica-assignment 2").unwrap();
-        tool("kafka-console-producer --topic single <<<record").unwrap();
-
-        remove_two_controllers();
-        assert!(!may_evict("kafka-2"));
-        let records = tool("kafka-console-consumer --topic single --partition 0 --offset 0 --max-messages 1");
-        assert_eq!(records.unwrap(), "record\n");
-        run("kubectl uncordon machine");
-        wait_until_ready();
-    });
-}
-
-#[test]
-#[ignore = "long: starts a Kubernetes"]
-fn a_partitioned_broker_blocks_evictions_when_the_quorum_returns() {
-    in_kubernetes_with(&Options { dns_cache_seconds: 15, other_program: None }, || {
-        install("dnsCacheSeconds=15");
-        Tools::at(access()).create_topic("orders", 3, 3);
-        // Pod 2 still reaches Kubernetes and DNS, but no other pod.
-        let routes = |verb: &str| {
-            let own = &of_pods(".status.podIP").pop().expect("pod 2 has an address");
-            let namespace = format!(
-                "$(for it in /run/netns/*; do nsenter --net=$it ip -o address show to {own} | sed s,.*,$it,; done)"
-            );
-            for route in [&format!("{MACHINE} dev eth0"), "blackhole 10.88.0.0/25"] {
-                run(&format!("nsenter --net={namespace} ip route {verb} {route}"));
-            }
-        };
-        routes("add");
-        assert_readiness_settles("True True False");
-        signal("kafka-0", "STOP");
-        signal("kafka-1", "STOP");
-        assert_readiness_settles("False False False");
-        signal("kafka-0", "CONT");
-        signal("kafka-1", "CONT");
-        assert_no_eviction_until_two_pods_are_ready();
-
-        remove_two_controllers();
-        run("kubectl uncordon machine");
-        assert_no_eviction_until_two_pods_are_ready();
-        routes("delete");
-        wait_until_ready();
-    });
-}
-
-/// Returns when pod 2 is ready without them.
-fn remove_two_controllers() {
-    run("kubectl cordon machine && kubectl delete pod kafka-0 kafka-1 --grace-period 1");
-    // Until the cached responses expire, pod 2 cannot tell this from a network partition.
-    wait_until("DNS to drop the pods", WAIT_TIMEOUT, || {
-        let host = |pod| format!("kafka-{pod}.kafka-nodes.default.svc.cluster.local");
-        try_run(&format!("sleep 1; getent hosts {} || getent hosts {}", host(0), host(1))).is_err()
-    });
-    // Pending pods have no such condition.
-    assert_readiness_settles("True");
-}
-
-fn assert_no_eviction_until_two_pods_are_ready() {
-    wait_until("only pod 2 to be unready", WAIT_TIMEOUT, || {
-        let conditions = readiness();
-        // Kubernetes always allows the eviction of a pod that does not run yet.
-        let runs = of_pods(".status.phase") == ["Running"; 3];
-        assert!(!runs || !(may_evict("kafka-0") || may_evict("kafka-1")), "ready: {conditions}");
-        conditions == "True True False"
-    });
-}
-
-/// The condition `Ready` of each pod.
-fn readiness() -> String {
-    of_pods(r#".status.conditions[?(@.type=="Ready")].status"#).join(" ")
-}
-
-/// Waits for this [`readiness`], and checks that it outlasts a broker's session.
-fn assert_readiness_settles(expected: &str) {
-    let next = || {
-        std::thread::sleep(Duration::from_secs(1));
-        readiness()
-    };
-    // A failed probe takes a few seconds to change the condition.
-    wait_until(expected, WAIT_TIMEOUT, || (0..5).all(|_| next() == expected));
-    for _ in 0..20 {
-        assert_eq!(next(), expected);
-    }
 }
 
 /// Also a benchmark: it prints for how long each rollout has held up a write.

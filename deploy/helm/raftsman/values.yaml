@@ -160,7 +160,8 @@ priorityClassName: ""
 terminationGracePeriodSeconds: 120
 
 clusterDomain: cluster.local
-# How long the cluster's DNS may answer with a pod's previous address. Until then, a new pod is not ready and regains no leaderships.
+# How long the cluster's DNS may answer with a pod's previous address. Until then, a new pod regains no leaderships.
+# It is ready 10 s later at the earliest.
 dnsCacheSeconds: 30
 # The name of the StatefulSet and the Service. By default RELEASE-raftsman, or RELEASE if that contains "raftsman".
 fullnameOverride: ""

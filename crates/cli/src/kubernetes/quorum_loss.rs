@@ -2,9 +2,10 @@
 //!
 //! A broker without a controller may be in a network partition, and must fail its readiness probe so that no other pod
 //! is evicted. It may pass only while other pods block evictions, and must be unready again before they stop doing so.
-//! That is certain only for pods without an IP address, because the chart delays a new pod's first probe until its
-//! address has passed the DNS cache. A controller that hangs, is unreachable or rejects connections can become ready at
-//! any moment, and a waiting drain would pass before this broker had noticed.
+//! Only pods without an IP address give enough notice, because the chart delays a new pod's first probe until its
+//! address has passed the DNS cache. Like the disruption budget itself, that needs a responsive control plane.
+//! A controller that hangs, is unreachable or rejects connections can become ready at any moment, and a waiting drain
+//! would pass before this broker had noticed.
 
 use std::io::ErrorKind;
 use std::net::ToSocketAddrs;

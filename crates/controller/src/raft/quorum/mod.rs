@@ -10,6 +10,7 @@ mod election;
 pub(super) mod history;
 pub(super) mod log_report;
 pub(super) mod measures;
+mod outages;
 pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
@@ -37,6 +38,7 @@ use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
 use self::election::Election;
+use self::outages::Outages;
 pub(crate) use self::state::QuorumState;
 use self::timeouts::Delays;
 use self::verification::Verification;
@@ -91,6 +93,7 @@ pub(crate) struct Quorum {
     pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
+    pub outages: Mutex<Outages>,
     /// Held while a request changes the voters.
     pub(super) changing_voters: tokio::sync::Mutex<()>,
     /// Configured controllers that belong to another cluster, with their addresses.
@@ -214,6 +217,7 @@ impl Quorum {
             lease: Duration::from_millis(config.raft.election_timeout_max_ms),
             heartbeat_interval: Duration::from_millis(config.raft.heartbeat_ms),
             unclean_elections: Counter::default(),
+            outages: Mutex::default(),
             elections: Counter::default(),
         }))
     }
