@@ -115,7 +115,7 @@ impl Controller {
         let stopped_early = |_| StartError::Raft("Raft stopped during startup".to_owned());
         let (quorum, states) = readiness.recv().map_err(stopped_early)??;
         let weak_quorum = Arc::downgrade(&quorum);
-        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), actor.session_timeout);
+        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone());
         let driver =
             Driver::run(quorum, actor, loads, Workers { decisions, background }, input_receiver, states, active);
         let (_, actor_thread) = spawn("controller", Box::pin(driver))?;

@@ -4,7 +4,6 @@ use std::time::Duration;
 use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
@@ -17,7 +16,6 @@ const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
 pub struct ControllerMetrics {
     quorum: Weak<Quorum>,
     health: watch::Receiver<ControllerHealth>,
-    session_timeout: Duration,
 }
 
 #[derive(Debug, Clone)]
@@ -50,12 +48,8 @@ pub struct ClusterMeasures {
 }
 
 impl ControllerMetrics {
-    pub(crate) fn new(
-        quorum: Weak<Quorum>,
-        health: watch::Receiver<ControllerHealth>,
-        session_timeout: Duration,
-    ) -> ControllerMetrics {
-        ControllerMetrics { quorum, health, session_timeout }
+    pub(crate) fn new(quorum: Weak<Quorum>, health: watch::Receiver<ControllerHealth>) -> ControllerMetrics {
+        ControllerMetrics { quorum, health }
     }
 
     /// Returns the controller's metadata image, or `None` if the controller has stopped. The image is empty until the
@@ -74,10 +68,9 @@ impl ControllerMetrics {
         self.quorum.upgrade().is_some_and(|quorum| quorum.has_leader())
     }
 
-    /// Whether the quorum's last outage ended so long ago that silent brokers have been fenced for `margin`.
-    pub fn has_recovered_for(&self, margin: Duration) -> bool {
-        let recovered_at = self.quorum.upgrade().and_then(|quorum| quorum.outages.lock().recovered_at(Instant::now()));
-        recovered_at.is_some_and(|at| at.elapsed() >= self.session_timeout + margin)
+    /// Whether this controller's last outage ended so long ago that unreachable brokers know that they are fenced.
+    pub fn has_recovered(&self) -> bool {
+        self.quorum.upgrade().is_some_and(|quorum| quorum.has_recovered())
     }
 
     /// Collects the current metrics. Returns `None` if the controller has stopped.

@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
-use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -15,9 +14,6 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 
 use crate::console::query::Query;
 use crate::health::{self, NodeHandles};
-
-/// Enough for a fenced broker to notice that its followers have left, and to fail three probes.
-const RECOVERY_MARGIN: Duration = Duration::from_secs(7);
 
 type QuorumLossCheck = Box<dyn Fn() -> bool + Send + Sync>;
 
@@ -53,7 +49,7 @@ fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
         return Some("the controller has no contact with a leader of the quorum".to_owned());
     }
     if is_recovering(node) {
-        return Some("the quorum has just recovered, and may still fence brokers".to_owned());
+        return Some("the controller has just reached the quorum, which may still fence brokers".to_owned());
     }
     let broker = node.measured.broker.as_ref()?;
     let (image, me) = (broker.metadata.load(), broker.broker_status.node_id);
@@ -83,7 +79,7 @@ fn why_not_in_sync(node: &NodeHandles, limit: Option<usize>) -> Option<String> {
 /// A broker that is no controller passes its probe during an outage of the quorum, even if it cannot reach the
 /// controllers. They must block evictions until such a broker has become unready.
 fn is_recovering(node: &NodeHandles) -> bool {
-    node.measured.controller.as_ref().is_some_and(|controller| !controller.has_recovered_for(RECOVERY_MARGIN)) && {
+    node.measured.controller.as_ref().is_some_and(|controller| !controller.has_recovered()) && {
         let image = node.image();
         image.brokers.keys().any(|id| !image.controllers.contains_key(id))
     }

@@ -22,7 +22,7 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Quorum {
     /// Logs which voters are missing while the quorum has no leader, without repeating the same message. Also logs when
-    /// this controller becomes or stops being a voter, and records the contacts with a leader in `outages`.
+    /// this controller becomes or stops being a voter, and tracks the recovery from an outage.
     pub async fn log_while_leaderless(self: Arc<Quorum>) {
         let mut wait_log = WaitLog::once(LOG_AFTER);
         let started = Instant::now();
@@ -44,9 +44,7 @@ impl Quorum {
                 };
                 tracing::info!(controllers = voters.len(), "{change}");
             }
-            if self.has_leader() {
-                self.outages.lock().record_contact(Instant::now());
-            }
+            self.track_recovery();
             if self.state().leader.is_some() {
                 wait_log.reset();
                 if !has_compared && !voters.is_empty() {

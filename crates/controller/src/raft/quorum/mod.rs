@@ -10,10 +10,10 @@ mod election;
 pub(super) mod history;
 pub(super) mod log_report;
 pub(super) mod measures;
-mod outages;
 pub(super) mod participation;
 #[cfg(test)]
 mod participation_tests;
+mod recovery;
 mod state;
 mod succession;
 #[cfg(test)]
@@ -38,7 +38,7 @@ use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
 use self::election::Election;
-use self::outages::Outages;
+use self::recovery::Recovery;
 pub(crate) use self::state::QuorumState;
 use self::timeouts::Delays;
 use self::verification::Verification;
@@ -93,13 +93,13 @@ pub(crate) struct Quorum {
     pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
-    pub outages: Mutex<Outages>,
     /// Held while a request changes the voters.
     pub(super) changing_voters: tokio::sync::Mutex<()>,
     /// Configured controllers that belong to another cluster, with their addresses.
     pub(super) in_other_clusters: Mutex<BTreeMap<BrokerId, String>>,
     election: Election,
     delays: Mutex<Delays>,
+    recovery: Mutex<Recovery>,
     /// The newest leader that this controller knows of, and since when.
     newest_leader: watch::Sender<Option<(Vote, PacedInstant)>>,
     /// That leader, while it is silent or has no majority.
@@ -217,7 +217,7 @@ impl Quorum {
             lease: Duration::from_millis(config.raft.election_timeout_max_ms),
             heartbeat_interval: Duration::from_millis(config.raft.heartbeat_ms),
             unclean_elections: Counter::default(),
-            outages: Mutex::default(),
+            recovery: Mutex::new(Recovery::new(Duration::from_millis(config.session_timeout_ms))),
             elections: Counter::default(),
         }))
     }
