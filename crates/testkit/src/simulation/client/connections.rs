@@ -87,6 +87,10 @@ impl ClientConnections {
         Some(correlation)
     }
 
+    pub fn is_connected(&self, broker: i32) -> bool {
+        matches!(self.connections.get(&broker), Some((_, true)))
+    }
+
     fn connected(&mut self, broker: i32, env: &mut Environment) -> Option<ConnectionId> {
         match self.connections.get(&broker) {
             Some((connection, true)) => Some(*connection),

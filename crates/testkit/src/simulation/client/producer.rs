@@ -32,6 +32,9 @@ pub(crate) struct ProducerSetup {
     pub keys: Keys,
     /// Whether it pauses after a rejected batch. Otherwise it retries immediately.
     pub backs_off: bool,
+    /// Whether it keeps requesting metadata while it has no connection to the leader, as real clients do. Otherwise
+    /// it requests metadata at random times, and so uses stale metadata for longer.
+    pub refreshes_when_disconnected: bool,
     pub max_in_flight: usize,
     pub request_timeout: Duration,
     pub delivery_timeout: Duration,
@@ -124,8 +127,7 @@ impl Producer {
                 if !context.faults_over || context.writes_on {
                     self.make_batch(context);
                 }
-                let unknown = self.connections.find(&self.setup.topic, self.setup.partition).is_none();
-                if unknown || context.env.one_in(8) {
+                if self.needs_metadata() || context.env.one_in(8) {
                     self.connections.refresh(context.env);
                 }
             }
@@ -148,6 +150,11 @@ impl Producer {
         };
         self.send(context);
         checked
+    }
+
+    fn needs_metadata(&self) -> bool {
+        let Some((_, leader, _)) = self.connections.find(&self.setup.topic, self.setup.partition) else { return true };
+        self.setup.refreshes_when_disconnected && !leader.is_some_and(|leader| self.connections.is_connected(leader.0))
     }
 
     fn make_batch(&mut self, context: &mut ClientContext<'_>) {

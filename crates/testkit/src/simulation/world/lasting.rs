@@ -90,6 +90,7 @@ impl World {
                 acks: Acks::All,
                 idempotent: true,
                 backs_off: true,
+                refreshes_when_disconnected: true,
                 request_timeout: Duration::from_millis(500),
                 delivery_timeout: self.scenario.stormy,
                 max_pause_ms: 200,

@@ -263,6 +263,7 @@ impl World {
             idempotent: acks == Acks::All && !env.one_in(4),
             // Immediate retries throughout a long fault would take most of the run's time.
             backs_off: self.scenario.faults.iter().any(|fault| Fault::IMPAIRMENTS.contains(fault)),
+            refreshes_when_disconnected: false,
             max_in_flight: env.between(1, 6) as usize,
             request_timeout: env.millis(400, 3000),
             delivery_timeout: if env.one_in(3) { env.millis(500, 3000) } else { Duration::from_secs(30) },
