@@ -155,6 +155,14 @@ impl Findings {
         (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
     }
 
+    /// Forgets the failed attempts, so that the next ones follow quickly.
+    pub fn reset_attempts(&self, key: SegmentKey) {
+        if let Some(finding) = self.open.lock().get_mut(&key) {
+            finding.failed_attempts = 0;
+            finding.backoff = MIN_RETRY_BACKOFF;
+        }
+    }
+
     pub fn failed_attempts(&self, key: SegmentKey) -> u32 {
         self.open.lock().get(&key).map_or(0, |finding| finding.failed_attempts)
     }
@@ -251,7 +259,24 @@ pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::fails_widely;
+    use raftsman_types::TopicId;
+
+    use super::*;
+
+    #[test]
+    fn attempts_follow_quickly_again_after_a_reset() {
+        let (findings, now) = (Findings::default(), MonotonicTime::default());
+        let key = (TopicIdPartition { topic_id: TopicId::ZERO, partition: 0 }, 0);
+        findings.report(key, &Arc::from("orders"), "a wrong checksum");
+        let next_pause = |_| {
+            findings.postpone(key, Obstacle::Waiting(String::new()), now);
+            findings.open.lock()[&key].retry_at.since(now)
+        };
+        assert_eq!((0..10).map(next_pause).max(), Some(MAX_RETRY_BACKOFF));
+        findings.reset_attempts(key);
+        assert_eq!([0, 1].map(next_pause), [MIN_RETRY_BACKOFF, 2 * MIN_RETRY_BACKOFF]);
+        assert_eq!(findings.failed_attempts(key), 2);
+    }
 
     #[test]
     fn a_disk_fails_widely_at_the_limit_unless_it_has_the_only_in_sync_replica() {

@@ -66,6 +66,8 @@ impl Attempt<'_> {
         if !missing.is_empty() || !restores_original {
             self.manager.inner.core.findings.confirm(self.key, missing.clone());
             if sources.has_handed_over {
+                // The repair must continue before a preferred leader election returns the leadership.
+                self.manager.inner.core.findings.reset_attempts(self.key);
                 return Err(waiting("the leadership is moving to an intact replica"));
             }
             if let Some(leader) = target.state.leader.filter(|leader| sources.intact.contains(leader)) {
