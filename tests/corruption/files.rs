@@ -37,7 +37,7 @@ fn kind_of(relative: &Path) -> String {
     if ["corrupt", "-stray", ".deleted"].iter().any(|mark| path.contains(mark)) {
         return "set aside".to_owned();
     }
-    let prefix = ["raftsman-journal", "raftsman-head", "raftsman-start", "snap", "unreplayed"]
+    let prefix = ["raftsman-journal", "raftsman-head", "raftsman-start", "raftsman-flushed", "snap", "unreplayed"]
         .into_iter()
         .find(|prefix| name.starts_with(prefix));
     let kind = prefix.unwrap_or(name.trim_start_matches(|it: char| it.is_ascii_digit()));

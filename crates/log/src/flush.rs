@@ -8,6 +8,7 @@ use crate::atomic_file::parent;
 use crate::epoch_cache::EpochEntry;
 use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, StorageError};
+use crate::flush_marker::FlushMarker;
 use crate::fs::{File, OpenMode};
 use crate::segment::DueWrites;
 use crate::storage::LogStorage;
@@ -33,6 +34,9 @@ pub struct FlushTicket {
     /// Whether the log's directory is new, so its parent directory must be synced too.
     pub(crate) is_new: bool,
     pub(crate) epochs: Option<TicketEpochs>,
+    /// The base offset of the newest segment.
+    pub(crate) base_offset: Offset,
+    pub(crate) marker: Arc<FlushMarker>,
     pub(crate) sync_failure: Arc<SyncFailure>,
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
@@ -106,19 +110,33 @@ impl FlushTicket {
         }
     }
 
-    /// Records that the whole volume was synced after [`FlushTicket::write_out`].
-    pub(crate) fn on_volume_synced(&self) {
-        // If an earlier fsync of this log failed, fail this flush too, although the volume sync succeeded. The volume
+    /// Records that the whole volume was synced after [`FlushTicket::write_out`]. Returns true if the ticket has
+    /// advanced the log's flush marker, and still needs [`FlushTicket::sync_marker`].
+    pub(crate) fn on_volume_synced(&self) -> bool {
+        // If an earlier fsync of this log failed, this flush fails too, although the volume sync succeeded. The volume
         // sync detects only failed write-backs, and the earlier fsync may have failed for another reason.
-        let failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        if let Some(error) = failure {
-            self.outcome.get_or_init(|| Err(error));
-            return;
+        let advanced = self.unless_failed(|| self.advance_marker());
+        let needs_sync = matches!(advanced, Ok(true));
+        if !needs_sync {
+            self.finish(advanced.map(drop));
         }
-        if let Some(epochs) = &self.epochs {
+        needs_sync
+    }
+
+    /// Syncs the log's directory, unless the volume was synced again after [`FlushTicket::on_volume_synced`].
+    pub(crate) fn sync_marker(&self, is_volume_synced: bool) {
+        self.finish(if is_volume_synced { Ok(()) } else { self.unless_failed(|| self.storage.sync_directory()) });
+    }
+
+    fn finish(&self, outcome: Result<(), StorageError>) {
+        if let (Some(epochs), Ok(())) = (&self.epochs, &outcome) {
             epochs.file.mark_durable(epochs.version);
         }
-        self.outcome.get_or_init(|| Ok(()));
+        self.outcome.get_or_init(|| outcome);
+    }
+
+    fn advance_marker(&self) -> Result<bool, StorageError> {
+        self.marker.advance(&self.storage, self.generation, self.base_offset, self.upto)
     }
 
     fn write_all(&self) -> Result<(), StorageError> {
@@ -135,11 +153,16 @@ impl FlushTicket {
 
     fn sync_all(&self) -> Result<(), StorageError> {
         self.write_all()?;
+        self.unless_failed(|| self.sync_files())
+    }
+
+    /// Runs a step of the sync, unless a sync of the log has failed. Records the step's own failure.
+    fn unless_failed<T>(&self, step: impl FnOnce() -> Result<T, StorageError>) -> Result<T, StorageError> {
         let mut failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(error) = &*failure {
             return Err(error.clone());
         }
-        self.sync_files().inspect_err(|error| *failure = (!error.is_transient()).then(|| error.clone()))
+        step().inspect_err(|error| *failure = (!error.is_transient()).then(|| error.clone()))
     }
 
     fn sync_files(&self) -> Result<(), StorageError> {
@@ -157,7 +180,7 @@ impl FlushTicket {
         if let Some(epochs) = &self.epochs {
             epochs.file.sync_content(&*self.storage.fs)?;
         }
-        if self.names.is_some() || self.epochs.is_some() {
+        if self.advance_marker()? || self.names.is_some() || self.epochs.is_some() {
             self.storage.sync_directory()?;
         }
         if self.is_new {

@@ -54,6 +54,7 @@
 //! - If two batches conflict, the corrupt batch is the one that follows an offset gap, or the one whose leader epoch
 //!   the log never had.
 //! - The first segment is the start of the log only if a deletion is recorded (see `log::start_marker`).
+//! - A log must reach its flush marker, which records each segment before the checkpoint does (see `flush_marker`).
 //! - An index of aborted transactions is trusted only if a producer snapshot confirms it (see `log::index_checks`).
 //! - A journal that may be incomplete or outdated only extends logs, and makes its directory stale.
 //! - An offset gap between segments means a lost segment, unless Kafka's compaction may have left the gap. That is
@@ -84,6 +85,7 @@ mod epoch_cache;
 mod epoch_file;
 mod error;
 mod flush;
+mod flush_marker;
 pub mod fs;
 mod index;
 mod journal;

@@ -71,7 +71,9 @@ impl LogDirectory {
             return;
         }
         if self.sync_volume() {
-            return written.iter().for_each(|ticket| ticket.on_volume_synced());
+            let rolled = Vec::from_iter(written.into_iter().filter(|ticket| ticket.on_volume_synced()));
+            let is_volume_synced = rolled.len() > MAX_SINGLE_SYNCS && self.sync_volume();
+            return rolled.iter().for_each(|ticket| ticket.sync_marker(is_volume_synced));
         }
         on_progress();
         written.iter().for_each(|ticket| ticket.begin());

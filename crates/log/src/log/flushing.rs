@@ -50,6 +50,8 @@ impl Log {
             names,
             is_new: self.is_new,
             epochs,
+            base_offset: self.active().base_offset,
+            marker: Arc::clone(&self.flush_marker),
             sync_failure: Arc::clone(&self.sync_failure),
             outcome,
         })

@@ -34,9 +34,9 @@ mod truncation;
 
 pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
 pub(crate) use partition_files::{
-    base_offset_of, corruption_mark_path, is_replica_file, read_topic_id, segments_among,
+    base_offset_of, corruption_mark_path, is_marker, is_replica_file, read_topic_id, segments_among,
 };
-pub(crate) use start_marker::{START_PREFIX, restore_topic_id};
+pub(crate) use start_marker::restore_topic_id;
 
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};
@@ -60,6 +60,7 @@ use crate::epoch_cache::EpochCache;
 use crate::epoch_file::EpochFile;
 use crate::error::{LogError, StorageError};
 use crate::flush::SyncFailure;
+use crate::flush_marker::FlushMarker;
 use crate::journal::Journal;
 use crate::producer::{ProducerCharge, ProducerState};
 use crate::segment::Segment;
@@ -87,6 +88,7 @@ pub struct Log {
     journal: Option<(Arc<Journal>, TopicIdPartition)>,
     /// The newest flush through the journal. While it is pending, the next one adds only the batches after it.
     last_journal_ticket: Option<JournalTicket>,
+    flush_marker: Arc<FlushMarker>,
     sync_failure: Arc<SyncFailure>,
     last_flush: WallTime,
     /// Incremented by each truncation, reset, repair or move to another log directory, to invalidate the flushes and

@@ -20,6 +20,7 @@ use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
 use crate::error::{IoContext, LogError, StorageError};
+use crate::flush_marker::marked_offset;
 use crate::fs::{DirectoryEntry, FileSystem, Link, ListedFs, OpenMode};
 use crate::journal::{DEFERRED_NAME, replay_deferred};
 use crate::segment::Segment;
@@ -196,10 +197,11 @@ impl Log {
         let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref(), topic_id);
         start.check(&mut files, recovery_point)?;
         remove_leftovers(&storage, &entries, &files)?;
+        let marked = if shutdown == PreviousShutdown::Clean { 0 } else { marked_offset(&entries) };
         let flushed_end = match shutdown {
-            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark)?,
+            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark.max(marked))?,
             PreviousShutdown::Clean => reached_end(&storage, &entries, recovery_point)?,
-            _ => recovery_point,
+            _ => recovery_point.max(marked),
         };
         let loader = SegmentLoader {
             storage: &storage,
@@ -241,6 +243,7 @@ impl Log {
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.was_compacted = entries.iter().any(|entry| entry.name == PROGRESS_NAME);
         log.restore_corruption_marks(&entries)?;
+        log.names_changed += u64::from(log.flush_marker.load(&storage, &entries, log.log_end_offset)?);
         if !was_scanned {
             log.check_index_of_closed_log()?;
         }
@@ -323,6 +326,7 @@ impl Log {
             synced_offset: 0,
             journal: None,
             last_journal_ticket: None,
+            flush_marker: Arc::default(),
             sync_failure: Arc::default(),
             last_flush: now,
             generation: 0,

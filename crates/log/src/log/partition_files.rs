@@ -12,11 +12,13 @@ use std::path::{Path, PathBuf};
 
 use raftsman_types::{CollectMap, Offset, TopicId};
 
-use super::{Log, START_PREFIX};
+use super::Log;
+use super::start_marker::START_PREFIX;
 use crate::atomic_file::{TEMPORARY_SUFFIX, read_rebuildable, read_small, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
+use crate::flush_marker::FLUSHED_PREFIX;
 use crate::fs::{DirectoryEntry, FileSystem};
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::storage::LogStorage;
@@ -149,8 +151,13 @@ pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX, CORRUPT_SUFFIX];
     !entry.is_directory
         && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, PROGRESS_NAME, CAP_NAME].contains(&name)
-            || name.starts_with(START_PREFIX)
+            || is_marker(name)
             || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))
+}
+
+/// Returns whether a file records the log start offset or a flushed offset in its name.
+pub(crate) fn is_marker(name: &str) -> bool {
+    [START_PREFIX, FLUSHED_PREFIX].iter().any(|prefix| name.starts_with(prefix))
 }
 
 pub(crate) fn corruption_mark_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {

@@ -21,7 +21,7 @@ use crate::fs::DirectoryEntry;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-pub(crate) const START_PREFIX: &str = "raftsman-start-";
+pub(super) const START_PREFIX: &str = "raftsman-start-";
 const GAPS_SUFFIX: &str = "-gaps";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -195,16 +195,16 @@ impl Log {
     }
 
     /// Makes a truncation to `new_end` crash-safe. Call it before the truncation, to invalidate everything on disk that
-    /// refers to the batches being removed. It caps the checkpointed recovery point at `new_end` and the checkpointed
-    /// log start offset at `log_start`. It then removes later producer snapshots and unfinished compaction swaps. The
-    /// log stays usable if this call or the truncation fails for lack of disk space.
+    /// refers to the batches being removed. It caps the flush marker and the checkpointed recovery point at `new_end`,
+    /// and the checkpointed log start offset at `log_start`. It then removes later producer snapshots and unfinished
+    /// compaction swaps. The log stays usable if this call or the truncation fails for lack of disk space.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
+        let mut any = self.flush_marker.lower(&self.storage, self.generation, new_end)?;
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
             self.cap_checkpoints(new_end.max(0), log_start.max(0))?;
         }
         self.forget_progress(new_end)?;
-        let mut any = false;
         for snapshot in list_snapshots(&self.storage)?.into_iter().filter(|snapshot| *snapshot > new_end) {
             remove_snapshot(&self.storage, snapshot)?;
             any = true;

@@ -13,13 +13,13 @@ use super::rig::{DIRECTORY, NOW, Rig, marker, small_segments, stored_batch};
 
 const MARKER: &str = "raftsman-start-";
 
-fn remove(rig: &Rig, part: &str) -> Vec<String> {
+pub fn remove(rig: &Rig, part: &str) -> Vec<String> {
     let names = Vec::from_iter(rig.file_names("").into_iter().filter(|name| name.contains(part)));
     names.iter().for_each(|name| rig.fs.remove_file(&Path::new(DIRECTORY).join(name)).unwrap());
     names
 }
 
-fn lose(rig: &Rig, base_offset: Offset) {
+pub fn lose(rig: &Rig, base_offset: Offset) {
     assert!(!remove(rig, &format!("{base_offset:020}.")).is_empty());
 }
 

@@ -12,6 +12,7 @@ mod crash_living;
 mod deferring;
 mod directory;
 mod epochs;
+mod flush_marker;
 mod flushing;
 mod followers;
 mod for_kafka;

@@ -384,6 +384,7 @@ fn a_flipped_bit_in_the_last_batch_is_found_at_any_file_length() {
 #[test]
 fn recovery_keeps_the_valid_batches_that_it_truncates() {
     let (source, mut rig) = (filled(), filled());
+    super::flush_marker::forget_flushes(&rig);
     rig.file(&name(36)).set_length(400).unwrap();
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
     assert!(!rig.fs.exists(Path::new(QUARANTINE)).unwrap(), "an incomplete write is not kept");

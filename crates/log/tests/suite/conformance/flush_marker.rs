@@ -1,0 +1,159 @@
+//! Flushed segments are missed after a crash, even if no checkpoint covers them.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use raftsman_log::dir::LogDirectory;
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
+use raftsman_log::{Log, LogError, PreviousShutdown};
+use raftsman_types::{LeaderEpoch, Offset};
+
+use super::lost_segments::{lose, remove};
+use super::repair::{END, open_for_repair, repair_from, scanned};
+use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, batch, small_segments};
+
+const MARKER: &str = "raftsman-flushed-";
+
+/// Makes a flushed log look as if nothing above its checkpointed recovery point had been flushed.
+pub fn forget_flushes(rig: &Rig) {
+    assert_eq!(remove(rig, MARKER).len(), 1);
+}
+
+fn fill(log: &mut Log) {
+    for seed in 10..26 {
+        log.append_as_leader(batch(3, seed), LeaderEpoch(0), NOW).expect("appended");
+    }
+}
+
+/// Four segments of 12 records, which are neither flushed nor checkpointed.
+fn unflushed() -> Rig {
+    let mut rig = Rig::new(small_segments());
+    fill(&mut rig.log);
+    assert_eq!((rig.log.segment_count(), rig.log.log_end_offset()), (4, END));
+    rig
+}
+
+fn flushed() -> Rig {
+    let mut rig = unflushed();
+    rig.log.flush(NOW).expect("flushed");
+    rig
+}
+
+fn lacks_records_at<T>(opened: &Result<T, LogError>, expected: Offset) -> bool {
+    matches!(opened, Err(LogError::CorruptBelowRecoveryPoint { offset, .. }) if *offset == expected)
+}
+
+#[test]
+fn lost_segments_are_repaired_and_the_later_ones_kept() {
+    let (source, mut rig) = (flushed(), flushed());
+    rig.fs.crash();
+    lose(&rig, 12);
+    lose(&rig, 24);
+    open_for_repair(&mut rig, PreviousShutdown::Unclean, 0).unwrap();
+    for base_offset in Vec::from_iter(rig.log.incomplete_segments()) {
+        let repair = scanned(&mut rig.log, base_offset);
+        repair_from(&mut rig.log, repair, &source.log).unwrap();
+    }
+    assert_eq!(rig.all(), source.all());
+}
+
+#[test]
+fn a_log_without_its_newest_segment_does_not_open() {
+    for shutdown in [PreviousShutdown::Unclean, PreviousShutdown::UncleanSynced] {
+        let mut rig = flushed();
+        rig.fs.crash();
+        lose(&rig, 36);
+        assert!(lacks_records_at(&open_for_repair(&mut rig, shutdown, 0), 36));
+    }
+}
+
+#[test]
+fn a_segment_that_was_empty_at_its_first_flush_is_recorded_by_the_next() {
+    let mut rig = flushed();
+    rig.log.truncate_to(36).unwrap();
+    rig.log.flush(NOW).unwrap();
+    rig.append_batches(1, 3);
+    rig.log.flush(NOW).unwrap();
+    rig.fs.crash();
+    lose(&rig, 36);
+    assert!(lacks_records_at(&rig.try_open(false, 0), 36));
+}
+
+#[test]
+fn a_sync_of_the_volume_records_the_segments_too() {
+    for count in [2, 12] {
+        let fs = MemoryFs::new();
+        let directory = LogDirectory::open(Arc::new(fs.clone()), "/data").unwrap();
+        let open = |partition| {
+            let path = directory.partition_path("t", partition);
+            Log::open(Arc::new(fs.clone()), path, TOPIC_ID, small_segments(), false, 0, NOW)
+        };
+        let mut logs = Vec::from_iter((0..count).map(|partition| open(partition).unwrap().0));
+        logs.iter_mut().for_each(fill);
+        let tickets = Vec::from_iter(logs.iter_mut().map(|log| log.begin_flush().unwrap()));
+        directory.sync_tickets(&Vec::from_iter(&tickets)).unwrap();
+        fs.crash();
+        for partition in 0..count {
+            fs.remove_file(&directory.partition_path("t", partition).join(format!("{:020}.log", 12))).unwrap();
+            assert!(lacks_records_at(&open(partition), 12), "partition {partition} of {count}");
+        }
+    }
+}
+
+#[test]
+fn an_unflushed_segment_is_no_loss() {
+    let mut rig = Rig::new(small_segments());
+    rig.append_batches(6, 3);
+    rig.log.flush(NOW).unwrap();
+    fill(&mut rig.log);
+    rig.fs.sync_directory(Path::new(DIRECTORY)).unwrap();
+    rig.fs.crash();
+    rig.open_again(false, 0);
+    assert_eq!(rig.log.log_end_offset(), 18);
+}
+
+#[test]
+fn a_power_cut_during_a_truncation_is_no_loss() {
+    for offset in [0, 15, 36, 45] {
+        for skip in 0.. {
+            let mut rig = unflushed();
+            // The log does not know yet that this flush has succeeded.
+            rig.log.begin_flush().unwrap().sync().unwrap();
+            rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
+            let is_done = rig.log.truncate_to(offset).is_ok();
+            rig.fs.crash();
+            rig.fs.disarm();
+            rig.open_again(false, 0);
+            if is_done {
+                assert_eq!(rig.log.log_end_offset(), offset);
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn a_flush_that_a_truncation_has_overtaken_records_nothing() {
+    let mut rig = unflushed();
+    let ticket = rig.log.begin_flush().unwrap();
+    rig.log.truncate_to(39).unwrap();
+    ticket.sync().unwrap();
+    rig.fs.crash();
+    rig.open_again(false, 0);
+    assert_eq!(rig.log.log_end_offset(), 39);
+}
+
+#[test]
+fn a_truncation_by_a_release_without_markers_is_no_loss() {
+    let mut rig = flushed();
+    let stale = remove(&rig, MARKER).remove(0);
+    rig.log.truncate_to(15).unwrap();
+    rig.log.close(NOW).unwrap();
+    remove(&rig, MARKER);
+    rig.replace(&stale, b"");
+    rig.open_again(true, 15);
+    rig.fs.crash();
+    rig.open_again(false, 15);
+    assert_eq!(rig.log.log_end_offset(), 15);
+}
