@@ -9,7 +9,7 @@ use crate::root::{root, target};
 
 /// The package with the tests of the whole system. It has no library, and its dependencies turn on
 /// the same features as the workspace does.
-const SYSTEM_TESTS: &str = "raftsman-tests";
+pub const SYSTEM_TESTS: &str = "raftsman-tests";
 
 /// Gives the profile `test` the settings of `checked`. Unlike `--profile checked`, this builds in
 /// `target/debug`, so that CI's `cargo test` can share the build.

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::{cargo, copy_target};
-use crate::cargo::programs;
+use crate::cargo::{SYSTEM_TESTS, programs};
 use crate::test::catalog::{self, Test, Tier};
 use crate::test::pool::Pool;
 use crate::test::verdict::Verdict;
@@ -66,7 +66,8 @@ impl Catcher {
     pub fn run(&self, copy: &Path, pool: &mut Pool) -> Result<Outcome, String> {
         let build = |subcommand, arguments: &[&str]| {
             let mut build = cargo(copy, subcommand);
-            build.arg("--quiet").args(arguments);
+            // With the same features in every build, the dependencies are compiled only once.
+            build.args(["--quiet", "--package", SYSTEM_TESTS]).args(arguments);
             programs(build)
         };
         let targets = self.targets.iter().map(String::as_str);
