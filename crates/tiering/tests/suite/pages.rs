@@ -113,7 +113,8 @@ fn a_slow_upload_of_a_page_does_not_shorten_the_delay_of_retired_pieces() {
     let leader = ListLeader::default();
     let mut copier = leader.copier(1);
     leader.after(&mut copier, |state| state.end = 100).unwrap();
-    leader.state.lock().during_put = Some(|state| state.now_ms += DELAY_MS);
+    // An hour is more than the leader allows for the commit of a manifest when it reads the retired pieces.
+    leader.state.lock().during_put = Some(|state| state.now_ms += 3_600_000);
     leader.after(&mut copier, |state| state.retention_ms = Some(1)).unwrap();
     leader.run(&mut copier);
     assert_eq!((leader.remote().start, leader.keys(".log").len()), (100, 100));
