@@ -1,11 +1,11 @@
 //! Records the first flush of each segment, so that recovery can tell a lost segment from an unflushed write.
 //!
 //! The checkpointed recovery point is a few seconds old, or older if the checkpoint cannot be written, and segments
-//! above it may have been acknowledged. The record is the name of an empty file. A flush renames the file after it has
-//! synced the segments, and before it syncs the directory for the new segment.
+//! above it may have been acknowledged. The record is the name of an empty file. A flush creates or renames the file
+//! after it has synced the segments, and before it syncs the directory for the new segment.
 //!
-//! Releases up to 0.3.0 do not lower the marker when they truncate a log. It is therefore ignored after a clean
-//! shutdown.
+//! The file is removed once the checkpoint has reached it. A graceful shutdown therefore leaves none to Kafka or to
+//! releases up to 0.3.0, which would not lower it when they truncate the log.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -26,8 +26,10 @@ pub(crate) struct FlushMarker(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Everything below this offset is durable in the segments. 0 if there is no file.
-    offset: Offset,
+    /// The offset in the file's name, or 0 if there is no file. Everything below it is durable in the segments.
+    marked: Offset,
+    /// The checkpointed recovery point, or lower after a truncation.
+    checkpointed: Offset,
     /// The log's generation after its last truncation. Earlier flushes may have synced records that no longer exist.
     generation: u64,
 }
@@ -48,22 +50,21 @@ pub(crate) fn marked_offset(entries: &[DirectoryEntry]) -> Offset {
 }
 
 impl FlushMarker {
-    /// Keeps the highest marker that the opened log reaches, and removes the others. Returns whether it removed any.
+    /// Adopts the highest marker of a log that has just been opened, and removes the others.
     pub(crate) fn load(
         &self,
         storage: &LogStorage,
         entries: &[DirectoryEntry],
-        log_end_offset: Offset,
-    ) -> Result<bool, StorageError> {
-        let kept = offsets(entries).filter(|offset| *offset <= log_end_offset).fold(0, Offset::max);
-        self.state().offset = kept;
-        let outdated = Vec::from_iter(offsets(entries).filter(|offset| *offset != kept));
-        outdated.iter().try_for_each(|offset| remove_if_exists(&*storage.fs, &path(storage, *offset)))?;
-        Ok(!outdated.is_empty())
+        checkpointed: Offset,
+    ) -> Result<(), StorageError> {
+        let marked = marked_offset(entries);
+        *self.state() = State { marked, checkpointed, generation: 0 };
+        let mut outdated = offsets(entries).filter(|offset| *offset < marked);
+        outdated.try_for_each(|offset| remove_if_exists(&*storage.fs, &path(storage, offset)))
     }
 
-    /// Records a flush that has synced everything below `upto`, unless the marker already covers a record of the
-    /// newest segment, which begins at `base_offset`. Returns whether the directory needs a sync.
+    /// Records a flush that has synced everything below `upto`, unless the marker or the checkpoint already covers a
+    /// record of the newest segment, which begins at `base_offset`. Returns whether the directory needs a sync.
     ///
     /// After a transient error, a later flush tries again. A full disk must not keep a log from being flushed.
     pub(crate) fn advance(
@@ -74,13 +75,13 @@ impl FlushMarker {
         upto: Offset,
     ) -> Result<bool, StorageError> {
         let mut state = self.state();
-        if base_offset == 0 || generation < state.generation || state.offset >= upto.min(base_offset + 1) {
+        if generation < state.generation || state.marked.max(state.checkpointed) >= upto.min(base_offset + 1) {
             return Ok(false);
         }
         // Since the flush began, the directory may have been renamed, and a new replica may have taken its name.
         let segment = Segment::log_path(storage, base_offset);
-        let moved = storage.fs.exists(&segment).context("check", &segment);
-        match moved.and_then(|exists| if exists { state.move_to(storage, upto).map(|()| true) } else { Ok(false) }) {
+        let exists = storage.fs.exists(&segment).context("check", &segment);
+        match exists.and_then(|exists| if exists { state.move_to(storage, upto).map(|()| true) } else { Ok(false) }) {
             Err(error) if error.is_transient() => {
                 tracing::debug!(%error, "the flushed offset will be recorded later");
                 Ok(false)
@@ -89,12 +90,20 @@ impl FlushMarker {
         }
     }
 
+    /// Removes the file if the checkpoint has reached it. The removal needs no sync.
+    pub(crate) fn on_checkpointed(&self, storage: &LogStorage, recovery_point: Offset) -> Result<(), StorageError> {
+        let mut state = self.state();
+        state.checkpointed = recovery_point;
+        if (1..=recovery_point).contains(&state.marked) { state.move_to(storage, 0) } else { Ok(()) }
+    }
+
     /// Lowers the marker before a truncation to `new_end`, which begins `generation`. Returns whether the directory
     /// needs a sync first.
     pub(crate) fn lower(&self, storage: &LogStorage, generation: u64, new_end: Offset) -> Result<bool, StorageError> {
-        let mut state = self.state();
+        let (mut state, new_end) = (self.state(), new_end.max(0));
         state.generation = generation;
-        if state.offset <= new_end.max(0) {
+        state.checkpointed = state.checkpointed.min(new_end);
+        if state.marked <= new_end {
             return Ok(false);
         }
         match state.move_to(storage, new_end) {
@@ -104,30 +113,20 @@ impl FlushMarker {
         Ok(true)
     }
 
-    /// Recreates a file that was removed while the log was open. Returns whether it was missing.
-    pub(crate) fn recreate(&self, storage: &LogStorage) -> Result<bool, StorageError> {
-        let state = self.state();
-        let path = path(storage, state.offset);
-        if state.offset == 0 || storage.fs.exists(&path).context("check", &path)? {
-            return Ok(false);
-        }
-        move_marker(&*storage.fs, None, &path).map(|()| true)
-    }
-
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl State {
-    /// Renames or creates the file. Removes it if `offset` is not positive.
+    /// Renames or creates the file, or removes it if `offset` is 0.
     fn move_to(&mut self, storage: &LogStorage, offset: Offset) -> Result<(), StorageError> {
-        let old = path(storage, self.offset);
-        match offset > 0 {
-            true => move_marker(&*storage.fs, (self.offset > 0).then_some(&old), &path(storage, offset))?,
-            false => remove_if_exists(&*storage.fs, &old)?,
+        let old = path(storage, self.marked);
+        match offset {
+            0 => remove_if_exists(&*storage.fs, &old)?,
+            _ => move_marker(&*storage.fs, (self.marked > 0).then_some(&old), &path(storage, offset))?,
         }
-        self.offset = offset.max(0);
+        self.marked = offset;
         Ok(())
     }
 }

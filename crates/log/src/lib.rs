@@ -54,7 +54,7 @@
 //! - If two batches conflict, the corrupt batch is the one that follows an offset gap, or the one whose leader epoch
 //!   the log never had.
 //! - The first segment is the start of the log only if a deletion is recorded (see `log::start_marker`).
-//! - A log must reach its flush marker, which records each segment before the checkpoint does (see `flush_marker`).
+//! - A log must reach its flush marker, which records a new segment until the checkpoint does (see `flush_marker`).
 //! - An index of aborted transactions is trusted only if a producer snapshot confirms it (see `log::index_checks`).
 //! - A journal that may be incomplete or outdated only extends logs, and makes its directory stale.
 //! - An offset gap between segments means a lost segment, unless Kafka's compaction may have left the gap. That is

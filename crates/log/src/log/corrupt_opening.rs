@@ -109,7 +109,9 @@ impl LogOpening {
         }
         let mut corrupt = Vec::new();
         while let Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, .. }) = &opened {
-            let Some(base_offset) = segment_base_offset(path) else { break };
+            // The error names the directory if all segments are lost.
+            let base_offset = if *path == self.directory { Some(0) } else { segment_base_offset(path) };
+            let Some(base_offset) = base_offset else { break };
             if !add_segments(&storage, base_offset, *position, *offset, end)? && !corrupt.is_empty() {
                 break;
             }

@@ -197,11 +197,10 @@ impl Log {
         let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref(), topic_id);
         start.check(&mut files, recovery_point)?;
         remove_leftovers(&storage, &entries, &files)?;
-        let marked = if shutdown == PreviousShutdown::Clean { 0 } else { marked_offset(&entries) };
         let flushed_end = match shutdown {
-            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark.max(marked))?,
+            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark)?,
             PreviousShutdown::Clean => reached_end(&storage, &entries, recovery_point)?,
-            _ => recovery_point.max(marked),
+            _ => recovery_point,
         };
         let loader = SegmentLoader {
             storage: &storage,
@@ -209,7 +208,7 @@ impl Log {
             clean_shutdown: shutdown == PreviousShutdown::Clean,
             recovery_point,
             checkpointed,
-            flushed_end,
+            flushed_end: flushed_end.max(marked_offset(&entries)),
             allows_gaps: start.allows_gaps(),
             now,
             epochs: stored_epochs.as_ref(),
@@ -243,7 +242,7 @@ impl Log {
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.was_compacted = entries.iter().any(|entry| entry.name == PROGRESS_NAME);
         log.restore_corruption_marks(&entries)?;
-        log.names_changed += u64::from(log.flush_marker.load(&storage, &entries, log.log_end_offset)?);
+        log.flush_marker.load(&storage, &entries, log.checkpointed_recovery_point)?;
         if !was_scanned {
             log.check_index_of_closed_log()?;
         }

@@ -232,13 +232,13 @@ pub(super) fn load_snapshot(
 
 impl Log {
     /// Call this after writing `recovery_point`, as returned by [`Log::recovery_point`], to
-    /// `recovery-point-offset-checkpoint`. Removes the `recovery-point-cap` file, which is no longer needed. Does
-    /// nothing if `recovery_point` is above the current recovery point, because the checkpoint then predates a
-    /// truncation.
+    /// `recovery-point-offset-checkpoint`. Removes the `recovery-point-cap` file and the flush marker, if they are no
+    /// longer needed. Does nothing if `recovery_point` is above the current recovery point, because the checkpoint then
+    /// predates a truncation.
     ///
     /// # Errors
-    /// An I/O error. After a transient error, `recovery-point-cap` stays until the next call. Any other error takes the
-    /// log offline.
+    /// An I/O error. After a transient error, the files stay until the next call. Any other error takes the log
+    /// offline.
     pub fn on_recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
         self.check_online()?;
         if recovery_point > self.synced_offset {
@@ -253,6 +253,7 @@ impl Log {
             self.caps = None;
         }
         self.checkpointed_recovery_point = self.checkpointed_recovery_point.max(recovery_point);
-        Ok(())
+        let removed = self.flush_marker.on_checkpointed(&self.storage, recovery_point);
+        Ok(self.take_offline_unless_transient(removed)?)
     }
 }

@@ -48,10 +48,6 @@ impl Log {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
         restored += usize::from(self.restore_start_marker()?);
-        if self.flush_marker.recreate(&self.storage)? {
-            self.names_changed += 1;
-            restored += 1;
-        }
         // Rebuild at most one snapshot per call: a log from Kafka may lack many snapshots, and each
         // costs a read of its segment.
         let mut may_rebuild_snapshot = true;

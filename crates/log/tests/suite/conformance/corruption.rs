@@ -365,8 +365,7 @@ fn swapped_segments_are_detected() {
         let error = rig.try_open(false, recovery_point).expect_err("flushed batches are gone");
         assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset, .. } if offset == base), "{error}");
     }
-    // If nothing above the corruption was flushed, the log is truncated where the corruption begins.
-    super::flush_marker::forget_flushes(&rig);
+    // If the recovery point is not above the corruption, the log is truncated where the corruption begins.
     rig.open_again(false, base);
     assert_eq!(rig.log.log_end_offset(), base);
 }

@@ -3,22 +3,18 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use proptest::prelude::*;
 use raftsman_log::dir::LogDirectory;
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{Log, LogError, PreviousShutdown};
 use raftsman_types::{LeaderEpoch, Offset};
 
-use super::lost_segments::{lose, remove};
-use super::repair::{END, open_for_repair, repair_from, scanned};
+use super::lost_segments::{lose, remove, skip};
+use super::repair::{END, open_for_repair, opening, repair_from, scanned};
 use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, batch, small_segments};
 
 const MARKER: &str = "raftsman-flushed-";
-
-/// Makes a flushed log look as if nothing above its checkpointed recovery point had been flushed.
-pub fn forget_flushes(rig: &Rig) {
-    assert_eq!(remove(rig, MARKER).len(), 1);
-}
 
 fn fill(log: &mut Log) {
     for seed in 10..26 {
@@ -60,7 +56,8 @@ fn lost_segments_are_repaired_and_the_later_ones_kept() {
 
 #[test]
 fn a_log_without_its_newest_segment_does_not_open() {
-    for shutdown in [PreviousShutdown::Unclean, PreviousShutdown::UncleanSynced] {
+    // A broker can shut down cleanly although one of its logs has failed to open.
+    for shutdown in [PreviousShutdown::Unclean, PreviousShutdown::UncleanSynced, PreviousShutdown::Clean] {
         let mut rig = flushed();
         rig.fs.crash();
         lose(&rig, 36);
@@ -145,15 +142,89 @@ fn a_flush_that_a_truncation_has_overtaken_records_nothing() {
 }
 
 #[test]
-fn a_truncation_by_a_release_without_markers_is_no_loss() {
+fn a_checkpoint_leaves_no_marker_to_an_earlier_release() {
     let mut rig = flushed();
-    let stale = remove(&rig, MARKER).remove(0);
-    rig.log.truncate_to(15).unwrap();
+    assert_eq!(rig.file_names("48").len(), 1);
     rig.log.close(NOW).unwrap();
-    remove(&rig, MARKER);
-    rig.replace(&stale, b"");
-    rig.open_again(true, 15);
+    rig.log.on_recovery_point_checkpointed(END).unwrap();
+    rig.open_again(true, END);
+    rig.append_batches(1, 1);
+    rig.log.truncate_to(45).unwrap();
+    rig.log.close(NOW).unwrap();
+    assert_eq!(remove(&rig, MARKER), [""; 0]);
+}
+
+#[test]
+fn a_log_without_any_segment_can_be_elected_and_its_records_skipped() {
+    for start in [0, 15, END] {
+        let mut rig = flushed();
+        rig.log.advance_log_start_offset(start, NOW).unwrap();
+        rig.log.flush(NOW).unwrap();
+        remove(&rig, ".log");
+        assert!(open_for_repair(&mut rig, PreviousShutdown::Unclean, 0).is_err());
+        rig.log = opening(&rig, PreviousShutdown::Unclean, 0).open_incomplete().unwrap().0;
+        assert_eq!(rig.log.incomplete_segments().count(), usize::from(start < END));
+        for base_offset in Vec::from_iter(rig.log.incomplete_segments()) {
+            skip(&mut rig, base_offset);
+        }
+        rig.append_batches(1, 1);
+        rig.restart();
+        assert_eq!((rig.log.log_start_offset(), rig.log.log_end_offset()), (start, END + 1));
+    }
+}
+
+/// Runs a history and cuts the power. Returns the log with its flushed offset and its checkpointed recovery point.
+fn live(steps: &[(u8, u8)]) -> (Rig, Offset, Offset) {
+    let mut rig = Rig::new(small_segments());
+    let (mut checkpointed, mut pending) = (0, None);
+    for (step, amount) in steps {
+        match step {
+            0..4 => rig.append_batches(usize::from(amount % 7), 3),
+            4 | 5 => drop(rig.log.flush(NOW).unwrap()),
+            6 => pending = rig.log.begin_flush(),
+            7 => pending.take().into_iter().for_each(|ticket| {
+                ticket.sync().unwrap();
+                rig.log.complete_flush(ticket).unwrap();
+            }),
+            8 => drop(rig.log.truncate_to(Offset::from(*amount)).unwrap()),
+            9 => {
+                checkpointed = rig.log.recovery_point();
+                rig.log.on_recovery_point_checkpointed(checkpointed).unwrap();
+            }
+            10 => rig.fs.sync_directory(Path::new(DIRECTORY)).unwrap(),
+            _ => {
+                pending = None;
+                if amount % 2 == 0 {
+                    rig.fs.kill()
+                } else {
+                    rig.fs.crash()
+                }
+                rig.open_again(false, checkpointed);
+            }
+        }
+    }
+    let flushed = rig.log.flushed_offset();
     rig.fs.crash();
-    rig.open_again(false, 15);
-    assert_eq!(rig.log.log_end_offset(), 15);
+    (rig, flushed, checkpointed)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_flushed_segment_is_missed_and_no_other(
+        steps in prop::collection::vec((0..12u8, 0..60u8), 1..30),
+        lost in any::<prop::sample::Index>(),
+    ) {
+        let (mut rig, flushed, checkpointed) = live(&steps);
+        rig.open_again(false, checkpointed);
+        prop_assert!(rig.log.log_end_offset() >= flushed);
+        if flushed > 0 {
+            let (rig, ..) = live(&steps);
+            let bases = rig.file_names(".log").into_iter().map(|name| name[..20].parse().unwrap());
+            lose(&rig, *lost.get(&Vec::from_iter(bases.filter(|base: &Offset| *base < flushed))));
+            let opened = rig.try_open(false, checkpointed);
+            prop_assert!(matches!(opened, Err(LogError::CorruptBelowRecoveryPoint { .. })), "the loss is not found");
+        }
+    }
 }

@@ -23,7 +23,7 @@ pub fn lose(rig: &Rig, base_offset: Offset) {
     assert!(!remove(rig, &format!("{base_offset:020}.")).is_empty());
 }
 
-fn skip(rig: &mut Rig, base_offset: Offset) {
+pub fn skip(rig: &mut Rig, base_offset: Offset) {
     let mut repair = scanned(&mut rig.log, base_offset);
     repair.skip(NOW).unwrap();
     assert!(rig.log.swap_repaired(&repair, repair.write(NOW).unwrap()).unwrap());

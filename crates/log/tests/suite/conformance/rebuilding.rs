@@ -44,7 +44,7 @@ fn corrupt(rig: &Rig, name: &str, how: usize) {
 fn each_derived_file_is_rebuilt_as_it_was() {
     let original = with_transactions();
     let aborted = original.log.aborted_transactions(0, Offset::MAX).expect("read");
-    let is_derived = |name: &String| !name.ends_with(".log") && !name.ends_with("-cap");
+    let is_derived = |name: &String| ![".log", "-cap", "-flushed-"].iter().any(|part| name.contains(part));
     let names: Vec<String> = original.file_names("").into_iter().filter(is_derived).collect();
     assert!(names.iter().filter(|name| name.ends_with(".txnindex")).count() > 1, "{names:?}");
     for (name, how) in names.iter().flat_map(|name| [(name, 0), (name, 1), (name, 2)]) {

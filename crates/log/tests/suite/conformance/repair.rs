@@ -57,7 +57,7 @@ pub fn repair_from(log: &mut Log, mut repair: SegmentRepair, source: &Log) -> Re
     Ok(fetched)
 }
 
-fn opening(rig: &Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> LogOpening {
+pub fn opening(rig: &Rig, shutdown: PreviousShutdown, recovery_point: Offset) -> LogOpening {
     let (fs, config) = (Arc::new(rig.fs.clone()), Arc::new(rig.config.clone()));
     let (directory, topic_id) = (DIRECTORY.into(), TOPIC_ID);
     LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now: NOW }
@@ -384,7 +384,6 @@ fn a_flipped_bit_in_the_last_batch_is_found_at_any_file_length() {
 #[test]
 fn recovery_keeps_the_valid_batches_that_it_truncates() {
     let (source, mut rig) = (filled(), filled());
-    super::flush_marker::forget_flushes(&rig);
     rig.file(&name(36)).set_length(400).unwrap();
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 3).unwrap();
     assert!(!rig.fs.exists(Path::new(QUARANTINE)).unwrap(), "an incomplete write is not kept");

@@ -122,7 +122,6 @@ fn a_missing_segment_is_reported_or_ends_the_log() {
     let error = rig.try_open(true, 24).expect_err("flushed data is gone");
     assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { .. }), "{error}");
 
-    super::flush_marker::forget_flushes(&rig);
     let recovery = rig.open_again(false, middle);
     assert_eq!(rig.log.log_end_offset(), middle);
     assert_eq!(recovery.removed_segments, logs.len() - 2);

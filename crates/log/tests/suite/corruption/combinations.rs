@@ -44,7 +44,9 @@ fn harm(world: &World, random: &mut Random) -> Files {
         let quarters = [0, 1, 2, 4][random.below(4)];
         let paths: Vec<String> = files.keys().filter(|path| path.contains(kind)).cloned().collect();
         for path in paths {
-            match world.older.get(&path).filter(|_| random.below(2) == 0) {
+            // After a crash, a gap above a stale recovery point looks like an unflushed write.
+            let may_be_older = lost.is_empty() || kind != "recovery-point-offset" || world.name.ends_with("Stopped");
+            match world.older.get(&path).filter(|_| may_be_older && random.below(2) == 0) {
                 _ if random.below(4) >= quarters => None,
                 Some(older) => files.insert(path, older.clone()),
                 None => files.remove(&path),
