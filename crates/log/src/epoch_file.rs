@@ -24,6 +24,8 @@ pub(crate) struct EpochFile {
 struct FileVersions {
     written: u64,
     durable: u64,
+    /// Whether the path may belong to another log by now.
+    is_closed: bool,
 }
 
 impl EpochFile {
@@ -81,7 +83,7 @@ impl EpochFile {
         entries: &[EpochEntry],
     ) -> Result<(), StorageError> {
         let mut versions = self.versions();
-        if version > versions.written {
+        if version > versions.written && !versions.is_closed {
             // A power failure before the sync may leave an empty or torn file. Recovery then rebuilds the epochs from
             // the batches. Only epochs that have no batches are lost, which is harmless (see
             // `Log::assign_epoch_start`).
@@ -124,7 +126,15 @@ impl EpochFile {
         self.versions().written >= version
     }
 
+    /// Makes all later writes and syncs do nothing.
+    pub(crate) fn close(&self) {
+        self.versions().is_closed = true;
+    }
+
     pub(crate) fn sync_content(&self, fs: &dyn FileSystem) -> Result<(), StorageError> {
+        if self.versions().is_closed {
+            return Ok(());
+        }
         let file = fs.open(&self.path, OpenMode::Read).context("open", &self.path)?;
         file.sync_data().sync_context(&self.path)
     }

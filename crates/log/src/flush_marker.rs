@@ -13,9 +13,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use raftsman_types::Offset;
 
 use crate::atomic_file::{move_marker, remove_if_exists};
-use crate::error::{IoContext, StorageError};
+use crate::error::StorageError;
 use crate::fs::DirectoryEntry;
-use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 pub(crate) const FLUSHED_PREFIX: &str = "raftsman-flushed-";
@@ -78,16 +77,22 @@ impl FlushMarker {
         if generation < state.generation || state.marked.max(state.checkpointed) >= upto.min(base_offset + 1) {
             return Ok(false);
         }
-        // Since the flush began, the directory may have been renamed, and a new replica may have taken its name.
-        let segment = Segment::log_path(storage, base_offset);
-        let exists = storage.fs.exists(&segment).context("check", &segment);
-        match exists.and_then(|exists| if exists { state.move_to(storage, upto).map(|()| true) } else { Ok(false) }) {
+        match state.move_to(storage, upto) {
             Err(error) if error.is_transient() => {
                 tracing::debug!(%error, "the flushed offset will be recorded later");
                 Ok(false)
             }
-            moved => moved,
+            moved => moved.map(|()| true),
         }
+    }
+
+    /// Keeps all flushes, running or later, from recording anything.
+    pub(crate) fn close(&self) {
+        self.state().generation = u64::MAX;
+    }
+
+    pub(crate) fn remove(&self, storage: &LogStorage) -> Result<(), StorageError> {
+        self.state().move_to(storage, 0)
     }
 
     /// Removes the file if the checkpoint has reached it. The removal needs no sync.

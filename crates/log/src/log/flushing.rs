@@ -4,6 +4,7 @@ use raftsman_types::{Offset, WallTime};
 
 use super::Log;
 use super::partition_files::{snapshot_path, write_snapshot};
+use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
@@ -177,6 +178,27 @@ impl Log {
         let written = self.write_out_for_close();
         self.take_offline_unless_transient(written)?;
         Ok(())
+    }
+
+    /// Keeps running flushes from writing files by their paths. Call it before the log's directory is renamed, because a
+    /// new replica can then take its name. Nothing may be appended afterwards, but the log can still be closed.
+    pub fn detach_flushes(&mut self) {
+        self.flush_marker.close();
+        if self.epoch_version > self.epoch_version_durable {
+            std::mem::replace(&mut self.epoch_file, Arc::new(EpochFile::new(&self.storage.directory))).close();
+            self.epoch_version += 1;
+        }
+    }
+
+    /// Like [`Log::begin_close`], for a detached log whose directory is kept for an undelete. No checkpoint will remove
+    /// its flush marker, and the directory's name will record its end.
+    ///
+    /// # Errors
+    /// As for [`Log::begin_close`].
+    pub fn begin_close_for_keeping(&mut self) -> Result<(), LogError> {
+        self.begin_close()?;
+        let removed = self.flush_marker.remove(&self.storage);
+        Ok(self.take_offline_unless_transient(removed)?)
     }
 
     /// Like [`Log::begin_close`], but also completes the indexes of the newest segment. Kafka logs an error if they are

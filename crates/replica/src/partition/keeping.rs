@@ -12,7 +12,7 @@ impl Partition {
     /// ticket, and then pass it to [`complete_close`](Partition::complete_close).
     pub fn begin_keeping(&self) -> Result<Option<FlushTicket>, LogError> {
         let mut state = self.state.lock();
-        state.log.begin_close()?;
+        state.log.begin_close_for_keeping()?;
         Ok(state.log.begin_flush())
     }
 

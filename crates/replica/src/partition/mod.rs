@@ -320,6 +320,7 @@ impl Partition {
         state.availability = if self.core.is_deleted(self.at) { Availability::Deleted } else { Availability::Closed };
         let error = state.unavailable().into();
         self.leave_role(&mut state, &error);
+        state.log.detach_flushes();
         state.log.release_files();
     }
 

@@ -240,6 +240,7 @@ impl Partition {
         self.directory.move_to(directories, index);
         // `next` holds the old log now, which must not be written or checkpointed any more.
         next.availability = Availability::Offline;
+        next.log.detach_flushes();
         next.log.abandon_files();
         state.durable_log_start = next.durable_log_start;
         state.checkpointed_start = next.checkpointed_start;
@@ -373,6 +374,7 @@ impl Partition {
         let was_online = state.availability == Availability::Online;
         if was_online {
             state.availability = Availability::Closed;
+            state.log.detach_flushes();
             state.log.abandon_files();
         }
         was_online

@@ -142,6 +142,37 @@ fn a_flush_that_a_truncation_has_overtaken_records_nothing() {
 }
 
 #[test]
+fn a_late_flush_writes_nothing_into_a_new_replica_of_the_same_name() {
+    let mut rig = Rig::new(small_segments());
+    rig.append(batch(9, 0), 7);
+    let ticket = rig.log.begin_flush().unwrap();
+    rig.log.detach_flushes();
+    rig.fs.rename(Path::new(DIRECTORY), Path::new("/data/deleted")).unwrap();
+    rig.open_again(true, 0);
+    rig.append_batches(1, 3);
+    rig.log.flush(NOW).unwrap();
+    let files = || (rig.file_names(""), rig.content("leader-epoch-checkpoint"));
+    let before = files();
+    ticket.sync().unwrap();
+    assert_eq!(files(), before);
+}
+
+#[test]
+fn a_kept_log_has_its_epochs_and_no_marker() {
+    let mut rig = flushed();
+    rig.append(batch(3, 0), 7);
+    let ticket = rig.log.begin_flush().unwrap();
+    rig.log.detach_flushes();
+    ticket.sync().unwrap();
+    rig.log.complete_flush(ticket).unwrap();
+    rig.log.begin_close_for_keeping().unwrap();
+    rig.log.flush(NOW).unwrap();
+    rig.fs.crash();
+    assert!(rig.content("leader-epoch-checkpoint").ends_with(b"\n7 48\n"));
+    assert_eq!(remove(&rig, MARKER), [""; 0]);
+}
+
+#[test]
 fn a_checkpoint_leaves_no_marker_to_an_earlier_release() {
     let mut rig = flushed();
     assert_eq!(rig.file_names("48").len(), 1);
