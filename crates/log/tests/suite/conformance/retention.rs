@@ -193,7 +193,7 @@ fn the_log_start_moves_up_only_and_within_the_log() {
 fn deleted_records_stay_deleted_after_an_interrupted_reset() {
     const START: Offset = 5;
     // Reset to an offset after the log's end (100), and to an offset before its start (2).
-    for anew_at in [100, 2] {
+    for (anew_at, has_marker) in [(100, true), (2, true), (100, false), (2, false)] {
         for skip in 0.. {
             let mut rig = Rig::new(small_segments());
             rig.append_batches(20, 2);
@@ -205,6 +205,10 @@ fn deleted_records_stay_deleted_after_an_interrupted_reset() {
             rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::Error(ErrorKind::Other) });
             let done = rig.log.reset_to(anew_at).is_ok();
             rig.fs.crash_with(|_| if skip % 2 == 0 { Survival::Lost } else { Survival::All });
+            if !has_marker {
+                // Only the checkpoint has the log start offset now.
+                super::lost_segments::remove(&rig, "raftsman-start-");
+            }
             rig.open_again(false, recovery_point);
             rig.log.restore_log_start_offset(START, NOW).expect("restored");
             let (start, end) = (rig.log.log_start_offset(), rig.log.log_end_offset());
