@@ -17,6 +17,7 @@ pub(super) const MAX_JOURNALLED_BYTES: u64 = 80 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a ticket is short-lived, and a box would cost each flush an allocation")]
 pub enum GroupTicket {
     /// The batches are queued in the journal. Call [`Journal::commit`], then [`Log::complete_journalled`].
     Journal(JournalTicket),
