@@ -224,7 +224,9 @@ impl ReplicaManager {
             None => {
                 partition.become_idle(state.leader_epoch);
                 let log = partition.log_end();
-                if state.holders().is_empty() && log.start < log.end {
+                // The only replica is elected as soon as its broker is unfenced, even if it is an older copy.
+                let is_elected_anyway = state.replicas.len() == 1 && state.recovery_state == RecoveryState::Recovering;
+                if state.holders().is_empty() && log.start < log.end && !is_elected_anyway {
                     let example = || format!("{} with offsets {}..{}", partition.name(), log.start, log.end);
                     core.incident_in(at, Incident::Leaderless(REPLICA_UNCONFIRMED), example);
                 }

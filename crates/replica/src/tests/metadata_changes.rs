@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use raftsman_log::fs::FileSystem;
-use raftsman_metadata::{BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
+use raftsman_metadata::{BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage};
+use raftsman_metadata::{RecoveryState, TopicImage};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::{AT, batch, ids, registration};
@@ -158,6 +159,29 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
     let line = "broker 2 left the in-sync replicas of 1 partition (many-7): it has not caught up for \
                 replica.lag.time.max.ms; fewer than min.insync.replicas are left, so acks=all is rejected";
     assert_eq!(lines(&broker), [line]);
+}
+
+#[test]
+fn a_leaderless_partition_is_logged_unless_its_only_replica_is_about_to_be_elected() {
+    for (replicas, recovery_state, is_logged) in [
+        (&[1][..], RecoveryState::Recovering, false),
+        (&[1], RecoveryState::Recovered, true),
+        (&[1, 2], RecoveryState::Recovering, true),
+    ] {
+        let mut broker = Broker::start();
+        broker.produce("a");
+        broker.change_partition(|state| {
+            state.replicas = ids(replicas);
+            state.directories.resize(replicas.len(), DirectoryId::ZERO);
+            state.leader = None;
+            state.leader_epoch = state.leader_epoch.next();
+            state.isr.clear();
+            state.recovery_state = recovery_state;
+        });
+        let lines = lines(&broker);
+        let is_about_it = |line: &String| line.starts_with("there is no leader for 1 partition (orders-0 with");
+        assert_eq!(lines.iter().any(is_about_it), is_logged, "{replicas:?}, {recovery_state:?}: {lines:?}");
+    }
 }
 
 #[test]
