@@ -14,6 +14,7 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
 use super::moving_directories::broker::{A, Broker, MAX_STEPS, create_topic};
+use crate::sim::Flush;
 use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
 
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
@@ -310,4 +311,25 @@ fn the_lowest_live_broker_empties_abandoned_prefixes_after_the_delay_and_no_othe
     cluster.block_on(1, BUCKET.delete(vec![backup.to_owned()])).unwrap();
     await_condition("the folder is emptied", || empty() == [OTHER.topic_id]);
     assert_eq!(keys.map(|key| BUCKET.objects().contains_key(&key)), [false, true, true]);
+}
+
+#[test]
+fn a_late_flush_of_a_deleted_replica_writes_nothing_into_a_new_topic_of_the_same_name() {
+    let remove = |image: &mut MetadataImage, topic_id| image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
+    for delete in [delete, remove] {
+        let mut broker = Broker::start();
+        // A new epoch makes the flush bypass the journal. It then creates the flush marker by its path.
+        broker.change_partition(|state| state.leader_epoch = state.leader_epoch.next());
+        broker.replicas.manager().append(AT, batch(&["late"]), Acks::All, AppendOrigin::Client).unwrap();
+        let late = broker.replicas.begin_flush();
+        assert_eq!(late.len(), 1);
+        broker.change(|image| delete(image, AT.topic_id));
+        broker.change(|image| create_topic(image, OTHER, "orders", A));
+        broker.replicas.manager().append(OTHER, batch(&["new"]), Acks::All, AppendOrigin::Client).unwrap();
+        let files = || broker.fs.list(Path::new("/a/orders-0")).unwrap();
+        let before = files();
+        late.into_iter().for_each(Flush::complete);
+        assert_eq!(files(), before);
+        assert_eq!(broker.replicas.manager().offline_directories(), 0);
+    }
 }
