@@ -6,6 +6,7 @@ mod failover;
 mod old_data;
 mod queues;
 mod reconfiguration;
+mod replication;
 mod seeds;
 mod slow_nodes;
 mod tiering;
