@@ -172,7 +172,8 @@ struct IncidentCount {
     count: usize,
     /// The partitions that are already included in `count`, so that a repeated incident counts each partition once.
     counted: BTreeSet<TopicIdPartition>,
-    examples: Vec<String>,
+    /// Each text with its partition, if that is in `counted`.
+    examples: Vec<(Option<TopicIdPartition>, String)>,
     first: MonotonicTime,
     last: MonotonicTime,
 }
@@ -183,7 +184,9 @@ impl IncidentCount {
     }
 
     fn partitions(&self) -> String {
-        format!("{} partition{} ({})", self.count, plural(self.count), listed_of(&self.examples, self.count))
+        let partitions = format!("{} partition{}", self.count, plural(self.count));
+        let examples: Vec<String> = self.examples.iter().map(|(_, text)| text.clone()).collect();
+        if examples.is_empty() { partitions } else { format!("{partitions} ({})", listed_of(&examples, self.count)) }
     }
 }
 
@@ -268,8 +271,19 @@ impl Incidents {
         tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
         tally.last = now;
         let example = (tally.examples.len() < MAX_EXAMPLES).then(example);
-        let example = example.filter(|example| !tally.examples.contains(example));
-        example.map(|example| tally.examples.push(example)).is_some()
+        let example = example.filter(|example| tally.examples.iter().all(|(_, text)| text != example));
+        example.map(|example| tally.examples.push((at, example))).is_some()
+    }
+
+    /// Removes a partition from an incident that has not been logged yet, because the problem is already over.
+    pub fn withdraw(&self, at: TopicIdPartition, incident: &Incident) {
+        let mut tallies = self.tallies.lock();
+        let Some(tally) = tallies.get_mut(incident) else { return };
+        tally.count -= usize::from(tally.counted.remove(&at));
+        tally.examples.retain(|(partition, _)| *partition != Some(at));
+        if tally.count == 0 {
+            tallies.remove(incident);
+        }
     }
 
     /// Logs that a replication stream to or from `broker` broke or cannot be opened. The streams in both directions

@@ -206,6 +206,9 @@ impl ReplicaManager {
             );
         }
         partition.set_remote_log(image.remote_logs.get(&at));
+        if state.leader.is_some() {
+            core.incidents.withdraw(at, &Incident::Leaderless(REPLICA_UNCONFIRMED));
+        }
         match state.leader {
             Some(leader) if leader == me => {
                 if !partition.lead(view(topic, state, image)) {
@@ -224,9 +227,7 @@ impl ReplicaManager {
             None => {
                 partition.become_idle(state.leader_epoch);
                 let log = partition.log_end();
-                // The only replica is elected as soon as its broker is unfenced, even if it is an older copy.
-                let is_elected_anyway = state.replicas.len() == 1 && state.recovery_state == RecoveryState::Recovering;
-                if state.holders().is_empty() && log.start < log.end && !is_elected_anyway {
+                if state.holders().is_empty() && log.start < log.end {
                     let example = || format!("{} with offsets {}..{}", partition.name(), log.start, log.end);
                     core.incident_in(at, Incident::Leaderless(REPLICA_UNCONFIRMED), example);
                 }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use raftsman_log::fs::FileSystem;
-use raftsman_metadata::{BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage};
-use raftsman_metadata::{RecoveryState, TopicImage};
+use raftsman_metadata::{BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::{AT, batch, ids, registration};
@@ -162,25 +161,28 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
 }
 
 #[test]
-fn a_leaderless_partition_is_logged_unless_its_only_replica_is_about_to_be_elected() {
-    for (replicas, recovery_state, is_logged) in [
-        (&[1][..], RecoveryState::Recovering, false),
-        (&[1], RecoveryState::Recovered, true),
-        (&[1, 2], RecoveryState::Recovering, true),
+fn only_partitions_that_still_have_no_leader_are_logged() {
+    let lose_leader = |state: &mut PartitionImage| {
+        state.leader = None;
+        state.leader_epoch = state.leader_epoch.next();
+        state.isr.clear();
+    };
+    let elect = |state: &mut PartitionImage| {
+        state.leader = Some(BrokerId(1));
+        state.leader_epoch = state.leader_epoch.next();
+        state.isr = ids(&[1]);
+    };
+    for (elected, expected) in [
+        (0..4, None),
+        (1..4, Some("there is no leader for 1 partition (many-0 with offsets 0..1)")),
+        (0..3, Some("there is no leader for 1 partition")),
     ] {
-        let mut broker = Broker::start();
-        broker.produce("a");
-        broker.change_partition(|state| {
-            state.replicas = ids(replicas);
-            state.directories.resize(replicas.len(), DirectoryId::ZERO);
-            state.leader = None;
-            state.leader_epoch = state.leader_epoch.next();
-            state.isr.clear();
-            state.recovery_state = recovery_state;
-        });
+        let mut broker = leader_of_many(A);
+        broker.change(|image| change_each(image, 0..4, lose_leader));
+        broker.change(|image| change_each(image, elected, elect));
         let lines = lines(&broker);
-        let is_about_it = |line: &String| line.starts_with("there is no leader for 1 partition (orders-0 with");
-        assert_eq!(lines.iter().any(is_about_it), is_logged, "{replicas:?}, {recovery_state:?}: {lines:?}");
+        let line = lines.iter().find(|line| line.contains("no leader"));
+        assert_eq!(line.and_then(|line| line.split(": ").next()), expected);
     }
 }
 
