@@ -25,9 +25,9 @@ fn check_all(scenarios: impl Iterator<Item = Scenario>) {
     assert!(acked > 0, "no record was acknowledged");
 }
 
-/// The two brokers satisfy `min.insync.replicas`, while the controllers elect the third replica.
+/// The old leader and its follower still satisfy `min.insync.replicas`, while the controllers elect the third replica.
 #[test]
-fn a_leader_that_is_isolated_with_one_follower_stops_after_it_is_replaced() {
+fn a_leader_that_is_isolated_with_one_follower_stops_serving_once_it_is_replaced() {
     check_all((0..4).map(|seed| Scenario { dedicated: true, ..plain(seed, &[Fault::Island]) }));
 }
 

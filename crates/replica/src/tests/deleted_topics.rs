@@ -315,8 +315,10 @@ fn the_lowest_live_broker_empties_abandoned_prefixes_after_the_delay_and_no_othe
 
 #[test]
 fn a_late_flush_of_a_deleted_replica_writes_nothing_into_a_new_topic_of_the_same_name() {
-    let remove = |image: &mut MetadataImage, topic_id| image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
-    for delete in [delete, remove] {
+    fn delete_permanently(image: &mut MetadataImage, topic_id: TopicId) {
+        image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
+    }
+    for delete in [delete, delete_permanently] {
         let mut broker = Broker::start();
         // A new epoch makes the flush bypass the journal. It then creates the flush marker by its path.
         broker.change_partition(|state| state.leader_epoch = state.leader_epoch.next());
