@@ -9,6 +9,8 @@ use raftsman_types::BrokerId;
 
 use crate::contact::deletion_guard::DeletionGuard;
 
+pub(crate) const DEFAULT_RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(300);
+
 /// Settings of a broker's replicas.
 #[derive(Debug, Clone)]
 pub struct ReplicaConfig {
@@ -143,7 +145,7 @@ impl ReplicaConfig {
             unusable_directories: Vec::new(),
             reserved_bytes: 256 << 20,
             checkpoint_interval: Duration::from_secs(5),
-            retention_check_interval: Duration::from_secs(300),
+            retention_check_interval: DEFAULT_RETENTION_CHECK_INTERVAL,
             cleaner: CleanerConfig::default(),
             producer_id_expiration_ms: 86_400_000,
             producer_id_check_interval: Duration::from_secs(600),

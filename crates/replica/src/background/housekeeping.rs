@@ -9,6 +9,7 @@ use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
 use crate::background::checkpoints::{checkpoint_log_starts, checkpoint_replicas, consolidate_checkpoints};
+use crate::config::DEFAULT_RETENTION_CHECK_INTERVAL;
 use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
@@ -99,6 +100,7 @@ impl Housekeeping {
                 directory.check_presence(core);
                 directory.check_space();
             }
+            apply_retention_if_full(inner);
             let active = Partition::take_active(core);
             // Future replicas are not flushed here, because `DirectoryMove` flushes them.
             let is_current =
@@ -180,6 +182,17 @@ impl Housekeeping {
             while directory.retired.remove_some(&directory.files, Some(inner.core.now())) && inner.core.now() < until {}
         }
         self.removal_at = online().filter_map(|directory| directory.retired.next_due()).min();
+    }
+}
+
+/// Applies retention to the replicas in full log directories, because writes would fail until the next retention check.
+/// Does nothing if the operator has made those checks rarer, which is a way to keep records.
+fn apply_retention_if_full(inner: &Replicas) {
+    let core = &inner.core;
+    let is_any_full = inner.directories.iter().any(|directory| directory.is_full());
+    let is_postponed = core.config.retention_check_interval > DEFAULT_RETENTION_CHECK_INTERVAL;
+    if is_any_full && !is_postponed && core.deletion_permit().is_some() {
+        inner.replicas().iter().filter(|replica| replica.directory().is_full()).for_each(Partition::apply_retention);
     }
 }
 

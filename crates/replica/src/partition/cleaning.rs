@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, Log, LogError, Stopped, Throttler};
 use raftsman_replication::SubscriptionKey;
-use raftsman_types::{ErrorCode, Offset};
+use raftsman_types::{ErrorCode, Offset, WallTime};
 
 use super::cleanup::ActiveCompaction;
 use super::core::SendStream;
@@ -251,13 +251,11 @@ impl Partition {
         }
     }
 
-    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed. The log is not locked during the
-    /// removal.
+    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed, or all of them if the disk is
+    /// full. The log is not locked during the removal.
     pub fn remove_deleted_files(&self) {
-        let due = {
-            let mut state = self.state.lock_for_visit();
-            state.log.take_due_deletions(self.core.wall_time())
-        };
+        let due_by = if self.directory().is_full() { WallTime(i64::MAX) } else { self.core.wall_time() };
+        let due = self.state.lock_for_visit().log.take_due_deletions(due_by);
         let fs = self.directory().files.file_system();
         for path in due {
             match fs.remove_file(&path) {
