@@ -63,7 +63,10 @@ impl Cleanup<'_> {
     /// Applies retention. Replicas roll and compact their segments independently, so only the leader moves the log start
     /// that consumers see. A replica on a full disk cannot wait for that, because it does not follow the leader.
     pub fn delete_old_segments(self, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
-        let decides = matches!(self.state.role, Role::Leader(_)) || self.policy.log.is_tiered || is_disk_full;
+        let log = &self.policy.log;
+        // A follower that has compacted less than its leader would exceed `retention.bytes` alone, and lose live keys.
+        let may_be_larger = log.compact && log.retention_bytes >= 0;
+        let decides = matches!(self.state.role, Role::Leader(_)) || log.is_tiered || (is_disk_full && !may_be_larger);
         let upto = if decides { self.state.deletable_upto() } else { self.state.log.log_start_offset() };
         self.state.log.delete_old_segments(upto, self.now)
     }

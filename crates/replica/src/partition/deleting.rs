@@ -12,6 +12,9 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
 
+/// A roll creates files of several KiB. Thousands of small logs would use up a full disk's reserve with them.
+const MIN_BYTES_TO_ROLL_IF_FULL: u64 = 1 << 20;
+
 /// The offset that means the high watermark in DeleteRecords requests.
 const HIGH_WATERMARK: Offset = -1;
 
@@ -93,6 +96,8 @@ impl Partition {
         }
         if total.segments > 0 {
             log_retention(self, from..self.local_start(), total);
+            // A full disk needs the space back before the next replica rolls a segment.
+            self.remove_deleted_files();
         }
     }
 
@@ -104,10 +109,11 @@ impl Partition {
             return DeletedSegments::default();
         }
         let start = state.log.log_start_offset();
-        let rolled = state.log.roll_if_due(self.core.wall_time());
+        let is_disk_full = self.directory().is_full();
+        let may_roll = !is_disk_full || state.log.size_in_bytes() >= MIN_BYTES_TO_ROLL_IF_FULL;
+        let rolled = if may_roll { state.log.roll_if_due(self.core.wall_time()) } else { Ok(false) };
         // Delete old segments even if rolling the active segment failed. The roll may have failed on a full disk, and
         // the deletion frees space.
-        let is_disk_full = self.directory().is_full();
         let deleted = self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments(is_disk_full)).transpose();
         for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
             self.directory().log_failed(&self.core, error);

@@ -143,44 +143,6 @@ fn retention_frees_the_space_for_a_new_segment() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// Starts a broker whose disk has just filled up with ten records, and then lowers the topic's retention.
-fn full_of_expired_records(configure: fn(&mut ReplicaConfig)) -> Cluster {
-    let disk = MemoryFs::new();
-    disk.set_capacity(Some(1 << 40));
-    let cluster = Cluster::on(1, 1, BTreeMap::from([(1, Arc::new(disk.clone()) as _)]), configure);
-    let value = "x".repeat(300_000);
-    for _ in 0..10 {
-        cluster.produce(1, Acks::All, &[&value]).unwrap();
-    }
-    disk.set_capacity(Some((1 << 40) - disk.space(&cluster.path(1)).unwrap().free + 100_000));
-    await_condition("the disk is full", || !cluster.manager(1).full_directories().is_empty());
-    cluster.controller.change(|image| {
-        let settings = [("retention.ms".into(), "1".into()), ("file.delete.delay.ms".into(), "3600000".into())];
-        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
-    });
-    cluster
-}
-
-#[test]
-fn a_full_disk_waits_neither_for_the_retention_check_nor_for_the_deletion_delay() {
-    let cluster = full_of_expired_records(|config| {
-        config.checkpoint_interval = Duration::from_millis(20);
-        config.retention_check_interval = Duration::from_secs(300);
-    });
-    await_condition("records are accepted again", || cluster.produce(1, Acks::Leader, &["y"]).is_ok());
-    assert!(cluster.state(1).log_start_offset >= 10, "{:?}", cluster.state(1));
-}
-
-#[test]
-fn a_full_disk_keeps_expired_records_if_retention_checks_are_postponed() {
-    let cluster = full_of_expired_records(|config| {
-        config.checkpoint_interval = Duration::from_millis(20);
-        config.retention_check_interval = Duration::from_secs(301);
-    });
-    std::thread::sleep(Duration::from_millis(300));
-    assert_eq!(cluster.values(1).len(), 10);
-}
-
 /// A truncation first writes a marker file. While the disk has no space for that file, the follower must postpone the
 /// truncation, and its log directory must stay online.
 #[test]

@@ -12,6 +12,7 @@ mod failed_directories;
 mod faults;
 mod fetchers;
 mod full_disk;
+mod full_disk_retention;
 mod journal;
 mod metadata_changes;
 mod mirrors;

@@ -1,0 +1,118 @@
+//! Tests that retention frees a full disk quickly, and does no harm there.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::MemoryFs;
+use raftsman_metadata::ConfigResource;
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::LeaderEpoch;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::cluster::{AT, Cluster, await_condition};
+use crate::{Acks, AppendOrigin, ReplicaConfig};
+
+/// Large enough for the whole `log.dirs.reserved.bytes` to apply.
+const CAPACITY: u64 = 1 << 40;
+
+/// Starts a cluster whose last broker has the returned disk.
+fn start(brokers: i32, configure: fn(&mut ReplicaConfig)) -> (Cluster, MemoryFs) {
+    let disk = MemoryFs::new();
+    disk.set_capacity(Some(CAPACITY));
+    (Cluster::on(brokers, 1, BTreeMap::from([(brokers, Arc::new(disk.clone()) as _)]), configure), disk)
+}
+
+/// Leaves less than the reserve free on a broker's disk.
+fn fill_disk(cluster: &Cluster, broker: i32, disk: &MemoryFs) {
+    let space = disk.space(&cluster.path(broker)).unwrap();
+    disk.set_capacity(Some((space.total - space.free) * 33 / 32));
+    let replica = cluster.manager(broker).partition(AT).unwrap();
+    replica.directory().check_space();
+    assert!(replica.directory().is_full());
+}
+
+fn configure_topic(cluster: &Cluster, settings: &[(&str, &str)]) {
+    cluster.controller.change(|image| {
+        let settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings));
+    });
+}
+
+/// Starts a broker whose disk has just filled up with ten records, and then lowers the topic's retention.
+fn full_of_expired_records(configure: fn(&mut ReplicaConfig)) -> Cluster {
+    let (cluster, disk) = start(1, configure);
+    let value = "x".repeat(300_000);
+    for _ in 0..10 {
+        cluster.produce(1, Acks::All, &[&value]).unwrap();
+    }
+    fill_disk(&cluster, 1, &disk);
+    configure_topic(&cluster, &[("retention.ms", "1"), ("file.delete.delay.ms", "3600000")]);
+    cluster
+}
+
+#[test]
+fn a_full_disk_waits_neither_for_the_retention_check_nor_for_the_deletion_delay() {
+    let cluster = full_of_expired_records(|config| {
+        config.checkpoint_interval = Duration::from_millis(20);
+        config.retention_check_interval = Duration::from_secs(300);
+    });
+    await_condition("records are accepted again", || cluster.produce(1, Acks::Leader, &["y"]).is_ok());
+    assert!(cluster.state(1).log_start_offset >= 10, "{:?}", cluster.state(1));
+}
+
+#[test]
+fn a_full_disk_keeps_expired_records_if_retention_checks_are_postponed() {
+    let cluster = full_of_expired_records(|config| {
+        config.checkpoint_interval = Duration::from_millis(20);
+        config.retention_check_interval = Duration::from_secs(301);
+    });
+    std::thread::sleep(Duration::from_millis(300));
+    assert_eq!(cluster.values(1).len(), 10);
+}
+
+#[test]
+fn only_a_large_log_rolls_a_segment_on_a_full_disk() {
+    for (bytes, expected) in [(100_000, 1), (600_000, 2)] {
+        let (cluster, disk) = start(1, |_| {});
+        for _ in 0..2 {
+            cluster.produce(1, Acks::All, &[&"x".repeat(bytes)]).unwrap();
+        }
+        fill_disk(&cluster, 1, &disk);
+        configure_topic(&cluster, &[("segment.ms", "1")]);
+        std::thread::sleep(Duration::from_millis(5));
+        cluster.manager(1).partition(AT).unwrap().apply_retention();
+        let files = disk.list(&cluster.path(1).join("orders-0")).unwrap();
+        assert_eq!(files.iter().filter(|file| file.name.ends_with(".log")).count(), expected, "{bytes}");
+    }
+}
+
+/// Random histories of writes, a full disk on the follower, and retention checks on either replica.
+#[test]
+fn a_full_follower_deletes_no_key_of_a_compacted_topic_that_its_leader_keeps() {
+    for seed in 0..4 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let (cluster, disk) = start(2, |config| config.cleaner.backoff = Duration::from_millis(20));
+        let size = [("internal.segment.bytes", "30000"), ("retention.bytes", "60000")];
+        configure_topic(&cluster, &[size[0], size[1], ("cleanup.policy", "compact,delete")]);
+        let apply_retention = |id| cluster.manager(id).partition(AT).unwrap().apply_retention();
+        for _ in 0..8 {
+            for _ in 0..random.random_range(1..12) {
+                let mut builder = BatchBuilder::new(Compression::None);
+                builder.append(-1, Some(&[random.random_range(0..40)]), Some(&[0; 10_000]), &[]);
+                let batch = builder.build(0, LeaderEpoch::NONE);
+                cluster.manager(1).append(AT, batch, Acks::Leader, AppendOrigin::Client).unwrap();
+            }
+            await_condition("the follower has it", || {
+                cluster.state(2).high_watermark == cluster.state(1).log_end_offset
+            });
+            fill_disk(&cluster, 2, &disk);
+            apply_retention(random.random_range(1..=2));
+            assert!(cluster.state(2).log_start_offset <= cluster.state(1).log_start_offset, "seed {seed}");
+            disk.set_capacity(Some(CAPACITY));
+            cluster.manager(2).partition(AT).unwrap().directory().check_space();
+        }
+    }
+}
