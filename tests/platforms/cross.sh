@@ -35,6 +35,8 @@ case ${1:-} in
     rule=":arm64:M:16:\x03\x00\xb7\x00::$(command -v qemu-aarch64):"
     # The default processor has pointer authentication, which is slow to emulate.
     export QEMU_LD_PREFIX=/usr/aarch64-linux-gnu QEMU_CPU=neoverse-n1
+    # Three emulated nodes can saturate two cores, and then miss the default timeouts.
+    export KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=2000 KAFKA_BROKER_SESSION_TIMEOUT_MS=9000 KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS=6000
     # shellcheck disable=SC2016
     exec unshare --map-root-user --mount --propagation slave sh -ec '
       mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
