@@ -9,6 +9,7 @@ use raftsman_types::BrokerId;
 
 use crate::contact::deletion_guard::DeletionGuard;
 
+pub(crate) const DEFAULT_FILE_DELETE_DELAY: Duration = Duration::from_secs(60);
 pub(crate) const DEFAULT_RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Settings of a broker's replicas.

@@ -8,6 +8,7 @@ use raftsman_types::{ErrorCode, Offset, WallTime};
 use super::cleanup::ActiveCompaction;
 use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::config::DEFAULT_FILE_DELETE_DELAY;
 use crate::metrics::CompactionBacklog;
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
@@ -251,10 +252,11 @@ impl Partition {
         }
     }
 
-    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed, or all of them if the disk is
-    /// full. The log is not locked during the removal.
+    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed. A full disk skips the delay,
+    /// unless the operator has raised it to keep the files. The log is not locked during the removal.
     pub fn remove_deleted_files(&self) {
-        let due_by = if self.directory().is_full() { WallTime(i64::MAX) } else { self.core.wall_time() };
+        let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
+        let due_by = if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() };
         let due = self.state.lock_for_visit().log.take_due_deletions(due_by);
         let fs = self.directory().files.file_system();
         for path in due {

@@ -42,35 +42,62 @@ fn configure_topic(cluster: &Cluster, settings: &[(&str, &str)]) {
 }
 
 /// Starts a broker whose disk has just filled up with ten records, and then lowers the topic's retention.
-fn full_of_expired_records(configure: fn(&mut ReplicaConfig)) -> Cluster {
+fn full_of_expired_records(delete_delay_ms: &str, configure: fn(&mut ReplicaConfig)) -> (Cluster, MemoryFs) {
     let (cluster, disk) = start(1, configure);
     let value = "x".repeat(300_000);
     for _ in 0..10 {
         cluster.produce(1, Acks::All, &[&value]).unwrap();
     }
     fill_disk(&cluster, 1, &disk);
-    configure_topic(&cluster, &[("retention.ms", "1"), ("file.delete.delay.ms", "3600000")]);
-    cluster
+    configure_topic(&cluster, &[("retention.ms", "1"), ("file.delete.delay.ms", delete_delay_ms)]);
+    (cluster, disk)
+}
+
+/// Waits for a whole periodic checkpoint that begins after this call. Each one first measures the free space.
+fn await_checkpoint(cluster: &Cluster, disk: &MemoryFs) {
+    let replica = cluster.manager(1).partition(AT).unwrap();
+    for _ in 0..3 {
+        let before = replica.directory().free_bytes();
+        disk.set_capacity(Some(disk.space(&cluster.path(1)).unwrap().total + 1));
+        await_condition("the free space is measured", || replica.directory().free_bytes() != before);
+    }
+}
+
+fn count_files(cluster: &Cluster, disk: &MemoryFs, suffix: &str) -> usize {
+    let files = disk.list(&cluster.path(1).join("orders-0")).unwrap();
+    files.iter().filter(|file| file.name.ends_with(suffix)).count()
 }
 
 #[test]
 fn a_full_disk_waits_neither_for_the_retention_check_nor_for_the_deletion_delay() {
-    let cluster = full_of_expired_records(|config| {
+    let (cluster, disk) = full_of_expired_records("60000", |config| {
         config.checkpoint_interval = Duration::from_millis(20);
         config.retention_check_interval = Duration::from_secs(300);
     });
+    await_condition("retention has run", || cluster.state(1).log_start_offset > 0);
+    await_checkpoint(&cluster, &disk);
+    assert_eq!(count_files(&cluster, &disk, ".log.deleted"), 0);
     await_condition("records are accepted again", || cluster.produce(1, Acks::Leader, &["y"]).is_ok());
     assert!(cluster.state(1).log_start_offset >= 10, "{:?}", cluster.state(1));
 }
 
 #[test]
 fn a_full_disk_keeps_expired_records_if_retention_checks_are_postponed() {
-    let cluster = full_of_expired_records(|config| {
+    let (cluster, disk) = full_of_expired_records("60000", |config| {
         config.checkpoint_interval = Duration::from_millis(20);
         config.retention_check_interval = Duration::from_secs(301);
     });
-    std::thread::sleep(Duration::from_millis(300));
+    await_checkpoint(&cluster, &disk);
     assert_eq!(cluster.values(1).len(), 10);
+}
+
+#[test]
+fn a_full_disk_keeps_deleted_files_if_their_delay_is_raised() {
+    let (cluster, disk) =
+        full_of_expired_records("3600000", |config| config.checkpoint_interval = Duration::from_millis(20));
+    await_condition("retention has run", || cluster.state(1).log_start_offset > 0);
+    await_checkpoint(&cluster, &disk);
+    assert_eq!(count_files(&cluster, &disk, ".log.deleted"), 1);
 }
 
 #[test]
@@ -82,10 +109,10 @@ fn only_a_large_log_rolls_a_segment_on_a_full_disk() {
         }
         fill_disk(&cluster, 1, &disk);
         configure_topic(&cluster, &[("segment.ms", "1")]);
+        // Let `segment.ms` pass.
         std::thread::sleep(Duration::from_millis(5));
         cluster.manager(1).partition(AT).unwrap().apply_retention();
-        let files = disk.list(&cluster.path(1).join("orders-0")).unwrap();
-        assert_eq!(files.iter().filter(|file| file.name.ends_with(".log")).count(), expected, "{bytes}");
+        assert_eq!(count_files(&cluster, &disk, ".log"), expected, "{bytes}");
     }
 }
 
