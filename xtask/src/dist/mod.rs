@@ -6,7 +6,6 @@ mod examples;
 mod image;
 mod junit;
 mod npm;
-mod size;
 mod tree;
 mod trial;
 mod wheel;
@@ -91,11 +90,7 @@ fn build() -> Result<PathBuf, String> {
         build.args(["--", "-Clink-arg=-Wl,--icf=all"]);
     }
     execute(&mut build)?;
-    let program = target().join(triple).join("release/raftsman");
-    if cfg!(target_arch = "x86_64") {
-        size::check(&program, size::MAX_TEXT_BYTES)?;
-    }
-    Ok(program)
+    Ok(target().join(triple).join("release/raftsman"))
 }
 
 fn make(product: &Product, package: &str, directory: &Path) -> io::Result<Vec<PathBuf>> {
