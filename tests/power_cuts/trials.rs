@@ -66,7 +66,7 @@ fn all_nodes_lose_nothing_while_syncs_overlap() {
 /// The other replicas have the records that the node lost. Its new boot id shows that it may have
 /// lost some.
 #[test]
-#[ignore = "long: several power cuts, and needs root"]
+#[ignore = "needs root"]
 fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
     require(&[Need::Root]);
     trials("written", 3, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
@@ -75,7 +75,7 @@ fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
 /// Checks the trials themselves: without flushes, a power cut of all nodes must lose acknowledged
 /// records. A single cut may lose none, because a background flush on any node can save them.
 #[test]
-#[ignore = "long: several power cuts, and needs root"]
+#[ignore = "needs root"]
 fn all_nodes_lose_acks_that_were_not_flushed() {
     require(&[Need::Root]);
     const MAX_TRIALS: usize = 30;

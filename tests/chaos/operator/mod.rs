@@ -196,7 +196,6 @@ fn independently_drawn_features_lose_no_record() {
 }
 
 #[test]
-#[ignore = "long: restarts the cluster many times"]
 fn restarts_after_config_changes_lose_no_record() {
     run(2, &[Operation::EndCompaction, Operation::BrokerConfig, Operation::DeleteRecords, Operation::Transactions]);
 }
@@ -212,19 +211,16 @@ fn policy_changes_lose_no_record() {
 }
 
 #[test]
-#[ignore = "long: restarts the cluster many times"]
 fn restored_topics_are_complete() {
     run(2, &[Operation::RestoreTopic, Operation::RestoreCluster]);
 }
 
 #[test]
-#[ignore = "long: restarts the cluster many times"]
 fn undeleted_topics_keep_their_transactions() {
     run(1, &[Operation::Undelete, Operation::Recreate, Operation::Restart]);
 }
 
 #[test]
-#[ignore = "long: restarts the cluster many times"]
 fn a_snapshot_that_starts_first_after_an_outage_loses_no_record() {
     run(5, &[Operation::SnapshotOutage]);
 }
