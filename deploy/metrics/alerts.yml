@@ -387,7 +387,7 @@ groups:
         annotations:
           summary: "An open transaction keeps {{ $labels.topic }}-{{ $labels.partition }} from being copied: see kafka-transactions find-hanging"
       - alert: RaftsmanClientBudgetFills
-        expr: raftsman_memory_budget_used_bytes{budget=~"producer_ids|transactional_ids|groups|offsets"} / raftsman_memory_budget_bytes > 0.75
+        expr: raftsman_memory_budget_used_bytes{budget=~"transactional_ids|groups|offsets"} / raftsman_memory_budget_bytes > 0.75
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -401,7 +401,7 @@ groups:
         expr: increase(raftsman_established_producers_evicted_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} evicts established producers, whose retries can be written twice: raise producer.ids.max.bytes"
+          summary: "{{ $labels.instance }} evicts recently active producers, whose retries can be written twice: raise producer.ids.max.bytes"
       - alert: RaftsmanPartitionBudgetFills
         expr: raftsman_partition_budget_used_bytes / raftsman_partition_budget_bytes > 0.75
         for: 5m

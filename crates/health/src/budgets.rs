@@ -6,9 +6,9 @@ use raftsman_types::size;
 /// Starts the line about a budget that is rejecting requests.
 pub const EXHAUSTED: &str = "Budget exhausted:";
 
-/// Returns a line about a budget of which at least three quarters are used, or that evicts established producers.
+/// Returns a line about a budget of which at least three quarters are used, or whose evicted producers could retry.
 pub fn describe(node_id: i32, budget: &DescribedBudget) -> Option<String> {
-    // An eviction lowers the usage, so the usage does not show it.
+    // The usage may have fallen since the eviction.
     let is_evicting = budget.is_exceeded && budget.name.as_str() == "producer_ids";
     if !is_evicting && (budget.limit < 0 || budget.used < budget.limit - budget.limit / 4) {
         return None;
@@ -16,7 +16,7 @@ pub fn describe(node_id: i32, budget: &DescribedBudget) -> Option<String> {
     let (what, remedy) = match budget.name.as_str() {
         _ if is_evicting => (
             "producer IDs",
-            "Established producers were evicted, so their retries can be written twice. Reuse producers",
+            "Recently active producers were evicted, so their retries can be written twice. Reuse producers",
         ),
         "producer_ids" => ("producer IDs", "Reuse producers"),
         "transactional_ids" => ("transactional IDs", "Reuse transactional IDs"),

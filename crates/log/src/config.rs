@@ -1,4 +1,8 @@
+use std::sync::Arc;
+
 use raftsman_records::TimestampType;
+
+use crate::ProducerBudget;
 
 /// A topic's log settings. Names and defaults are Kafka's unless noted.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,9 +35,9 @@ pub struct LogConfig {
     pub message_timestamp_type: TimestampType,
     /// `producer.id.expiration.ms`: an idle producer is forgotten after this time.
     pub producer_id_expiration_ms: i64,
-    /// The maximum number of producers whose state is kept, not counting producers with an open transaction. The least
-    /// recently active producers are evicted first. Kafka has no such limit.
-    pub max_producer_ids: usize,
+    /// The memory for producer state, which Kafka does not limit. `None` keeps all producers. It must not change while
+    /// the log is open.
+    pub producer_budget: Option<Arc<ProducerBudget>>,
     /// Whether `cleanup.policy` includes `compact`, which keeps only the newest record of each key.
     pub compact: bool,
     /// `min.cleanable.dirty.ratio`: a log is compacted when its uncompacted share (0 to 1) exceeds this ratio.
@@ -72,7 +76,7 @@ impl Default for LogConfig {
             flush_ms: i64::MAX,
             message_timestamp_type: TimestampType::CreateTime,
             producer_id_expiration_ms: 86_400_000,
-            max_producer_ids: 10_000,
+            producer_budget: None,
             compact: false,
             min_cleanable_dirty_ratio: 0.5,
             min_compaction_lag_ms: 0,

@@ -119,9 +119,7 @@ pub use log::{
     SegmentSpan, SegmentTime, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
-pub use producer::{
-    ActiveProducer, ESTABLISHED_PRODUCER_BYTES, PRODUCER_BYTES, ProducerBudget, ProducerCounts, TransactionMarker,
-};
+pub use producer::{ActiveProducer, PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS, TransactionMarker};
 pub use raftsman_records::TimestampType;
 pub use repair::{
     BatchPage, CopiedRange, PagePosition, QuarantinedSegment, RepairedSegment, SegmentRepair, last_salvageable_batch,

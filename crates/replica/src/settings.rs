@@ -61,6 +61,7 @@ impl TopicSettings {
             throttled_followers: Arc::new(settings.follower_throttled_replicas.clone()),
             log: LogConfig {
                 producer_id_expiration_ms: producer_id_expiration_ms(image, config),
+                producer_budget: Some(Arc::clone(&config.producer_budget)),
                 ..log_config(&settings)
             },
         }
@@ -294,7 +295,7 @@ mod tests {
                 flush_ms: 104,
                 message_timestamp_type: raftsman_records::TimestampType::LogAppendTime,
                 producer_id_expiration_ms: 1,
-                max_producer_ids: LogConfig::default().max_producer_ids,
+                producer_budget: settings.log.producer_budget.clone(),
                 compact: true,
                 min_cleanable_dirty_ratio: 0.25,
                 min_compaction_lag_ms: 111,
@@ -320,8 +321,9 @@ mod tests {
 
     #[test]
     fn a_topic_without_settings_has_kafkas_defaults() {
-        let ours = LogConfig { producer_id_expiration_ms: 1, ..LogConfig::default() };
         let settings = settings_of(&[]);
+        let producer_budget = settings.log.producer_budget.clone();
+        let ours = LogConfig { producer_id_expiration_ms: 1, producer_budget, ..LogConfig::default() };
         let defaults = ValidationLimits::at(WallTime(0));
         assert_eq!(settings.log, LogConfig { flush_messages: i64::MAX as u64, ..ours });
         assert_eq!(settings.fetch_settings, FetchSettings { down_conversion: true });

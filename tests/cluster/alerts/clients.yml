@@ -49,6 +49,8 @@ tests:
       - {series: 'raftsman_memory_budget_bytes{namespace="b", instance="kafka-0", budget="groups"}', values: 100x5}
       - {series: 'raftsman_memory_budget_used_bytes{namespace="a", instance="kafka-0", budget="recent_batches"}', values: 100x5}
       - {series: 'raftsman_memory_budget_bytes{namespace="a", instance="kafka-0", budget="recent_batches"}', values: 100x5}
+      - {series: 'raftsman_memory_budget_used_bytes{namespace="a", instance="kafka-0", budget="producer_ids"}', values: 100x5}
+      - {series: 'raftsman_memory_budget_bytes{namespace="a", instance="kafka-0", budget="producer_ids"}', values: 100x5}
     alert_rule_test:
       - {eval_time: 4m, alertname: RaftsmanClientBudgetFills, exp_alerts: []}
       - eval_time: 5m
@@ -71,7 +73,7 @@ tests:
             exp_annotations: {summary: "kafka-0 rejects new offsets: raftsman health names the client and the setting"}
       - {eval_time: 11m, alertname: RaftsmanClientBudgetRejects, exp_alerts: []}
 
-  - name: established producers are evicted, and elsewhere only new ones
+  - name: recently active producers are evicted, and elsewhere only idle ones
     interval: 1m
     input_series:
       - {series: 'raftsman_established_producers_evicted_total{namespace="a", instance="kafka-0"}', values: 0x4 1}
@@ -83,7 +85,7 @@ tests:
         alertname: RaftsmanEstablishedProducersEvicted
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 evicts established producers, whose retries can be written twice: raise producer.ids.max.bytes"}
+            exp_annotations: {summary: "kafka-0 evicts recently active producers, whose retries can be written twice: raise producer.ids.max.bytes"}
 
   - name: the partition budget fills
     interval: 1m

@@ -26,7 +26,7 @@ pub const PARTITIONS: i32 = 100;
 /// A node with 256 MiB has space for at least this many topics of that size.
 const TOPICS: usize = 190;
 /// An otherwise idle node with 256 MiB keeps at least this many producers in each partition of one topic.
-const MIN_ESTABLISHED_PRODUCERS: usize = 3_500;
+const MIN_PRODUCERS: usize = 3_500;
 const CONNECTIONS: usize = 16;
 const IN_FLIGHT: usize = 8;
 const MAX_ATTEMPTS: usize = 600;
@@ -108,49 +108,36 @@ fn name(kind: &str, number: usize) -> Str {
 }
 
 /// A request that writes one batch of a producer to every partition of a topic.
-fn batches(topic: Str, producer: usize, sequence: i32) -> ProduceRequest {
+fn batches(topic: Str, producer: usize) -> ProduceRequest {
     let id = ProducerId(1_000_000_000 + producer as i64);
-    let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), sequence);
+    let mut batch = BatchBuilder::new(Compression::None).producer(id, ProducerEpoch(0), 0);
     let batch = batch.append(-1, None, Some(b"x"), &[]).build(0, LeaderEpoch::NONE);
     let data = (0..PARTITIONS).map(|index| PartitionProduceData { index, records: Some(batch.clone().into()) });
     let topic = TopicProduceData { name: topic, partition_data: data.collect(), ..Default::default() };
     ProduceRequest { acks: -1, timeout_ms: 120_000, topic_data: vec![topic], ..Default::default() }
 }
 
-pub fn producer_ids(broker: &Broker) {
-    let request = |number| batches(TOPIC.into(), number, 0);
-    let send = |numbers| send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
-    let outcomes = tenfold(32, send, |_| broker.metric("raftsman_producer_ids_evicted_total ") > 0);
-    assert_eq!(Vec::from_iter(outcomes.into_keys()), [0], "producers are evicted, never rejected");
-    assert_within(broker, "producer_ids");
-}
-
-/// Adds producers that are past their first batch.
-fn add_established_producers(broker: &Broker, numbers: Range<usize>) {
+fn add_producers(broker: &Broker, numbers: Range<usize>) {
     let count = numbers.len();
-    let request = |number| batches(TOPIC.into(), 1_000_000 + number, 1);
+    let request = |number| batches(TOPIC.into(), number);
     let outcomes = send(broker, 7, numbers, request, |it| it.responses[0].partition_responses[0].error_code);
-    assert_eq!(outcomes, Outcomes::from([(0, count)]));
+    assert_eq!(outcomes, Outcomes::from([(0, count)]), "producers are evicted, never rejected");
 }
 
-pub fn established_producers(broker: &Broker) {
-    add_established_producers(broker, 0..MIN_ESTABLISHED_PRODUCERS);
-    assert_eq!(evicted_established_producers(broker), 0);
+pub fn producers_that_fit(broker: &Broker) {
+    add_producers(broker, 0..MIN_PRODUCERS);
+    assert_eq!(evicted_producers(broker), 0);
 }
 
-/// Fills the rest of the pool. The later floods take the memory back.
-pub fn too_many_established_producers(broker: &Broker) {
-    const STEP: usize = 128;
-    let mut sent = MIN_ESTABLISHED_PRODUCERS;
-    while evicted_established_producers(broker) == 0 {
-        add_established_producers(broker, sent..sent + STEP);
-        sent += STEP;
-    }
+/// Overfills the pool, which is more than ten times the producers' own budget. The later floods take the memory back.
+pub fn producer_ids(broker: &Broker) {
+    add_producers(broker, MIN_PRODUCERS..3 * MIN_PRODUCERS);
+    assert!(broker.metric("raftsman_established_producers_evicted_total ") > 0);
     assert_within(broker, "producer_ids");
 }
 
-pub fn evicted_established_producers(broker: &Broker) -> usize {
-    broker.metric("raftsman_established_producers_evicted_total ")
+pub fn evicted_producers(broker: &Broker) -> usize {
+    broker.metric("raftsman_producer_ids_evicted_total ")
 }
 
 pub fn transactional_ids(broker: &Broker) {
@@ -218,7 +205,7 @@ pub fn partitions(broker: &Broker) {
 
 /// Writes to every partition of the first topics that [`partitions`] has created, which makes their replicas larger.
 pub fn records(broker: &Broker) {
-    let request = |number| batches(name("topic", number), 0, 0);
+    let request = |number| batches(name("topic", number), 0);
     let outcomes = send(broker, 7, 0..TOPICS, request, |response| {
         let mut codes = response.responses[0].partition_responses.iter().map(|partition| partition.error_code);
         codes.find(|code| *code != 0).unwrap_or(0)

@@ -29,10 +29,10 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
     tools.create_topic(floods::TOPIC, floods::PARTITIONS as usize, 1);
     tools.create_topic(application::INPUT, 1, 1);
     tools.create_topic(application::OUTPUT, 1, 1);
-    floods::established_producers(&broker);
+    floods::producers_that_fit(&broker);
     broker.cluster.node(1).kill();
     broker.cluster.start_nodes();
-    assert_eq!(floods::evicted_established_producers(&broker), 0, "a restart keeps the producers");
+    assert_eq!(floods::evicted_producers(&broker), 0, "a restart keeps the producers");
     let application = Application::start(broker.cluster.access(), 0);
     let began = Instant::now();
     let report = |step: &str, broker: &Broker, copied: usize| {
@@ -47,7 +47,6 @@ fn a_node_in_256_mib_survives_ten_times_each_budget_and_200_slow_consumers() {
     // because their commits create groups too.
     for (step, deleted, overload) in [
         ("producer IDs", 0..0, floods::producer_ids as fn(&Broker)),
-        ("established producers", 0..0, floods::too_many_established_producers),
         ("partitions", 0..0, floods::partitions),
         ("records", 0..0, floods::records),
         ("transactional IDs", 0..40, floods::transactional_ids),

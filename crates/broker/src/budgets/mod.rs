@@ -74,7 +74,7 @@ pub struct BudgetStatus {
     pub used: usize,
     pub limit: usize,
     pub rejections: u64,
-    /// Whether a request was rejected, or an established producer evicted, recently.
+    /// Whether a request was rejected recently, or an evicted producer could still retry.
     pub is_exceeded: bool,
     /// The client that has recently added the most, if that is a significant part of the usage.
     pub client: Option<ClientName>,
@@ -112,13 +112,14 @@ impl ClientBudgets {
 
     /// Notes that a producer has written its first batch to `partitions` partitions.
     pub fn note_new_producer(&self, caller: &Caller, partitions: usize) {
-        let limit = self.producers.memory.limit();
+        let limit = self.producers.capacity_bytes();
         let mut activity = self.producer_activity.lock();
         activity.clients.add(name_of(caller), partitions * PRODUCER_BYTES, limit);
-        if self.producers.is_nearly_full() && activity.may_log() {
+        if self.producers.may_miss_retries() && activity.may_log() {
             let setting = node::PRODUCER_IDS_MAX_BYTES;
             tracing::warn!(
-                "evicting producer IDs to stay within {setting}={limit}: `raftsman health` shows who fills it"
+                limit,
+                "evicted producers that could still retry: `raftsman health` shows who fills {setting}"
             );
         }
     }
@@ -161,16 +162,10 @@ impl ClientBudgets {
             }
         };
         let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
-        let limit = self.producers.memory.limit();
-        let producers = status(names, self.producers.used_bytes(), limit, &self.producer_activity);
-        // While producers borrow, only a `producer.ids.max.bytes` above the total gives them more memory.
-        let borrowed = self.producers.borrowed_bytes();
-        let mut all = vec![BudgetStatus {
-            used: producers.used + borrowed,
-            limit: if borrowed > 0 { limit + self.producers.borrowable_bytes() } else { limit },
-            is_exceeded: is_recent(self.producers.established_evicted_at()),
-            ..producers
-        }];
+        // The limit includes free memory, because only a `producer.ids.max.bytes` above the total adds any.
+        let (used, limit) = (self.producers.memory.used(), self.producers.capacity_bytes());
+        let producers = status(names, used, limit, &self.producer_activity);
+        let mut all = vec![BudgetStatus { is_exceeded: self.producers.may_miss_retries(), ..producers }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {
             let (used, limit) = (self.coordinators.used(budget), self.coordinators.limit(budget));
             all.push(status(name_and_setting(budget), used, limit, activity));

@@ -1,6 +1,6 @@
 //! Divides a broker's memory. Partitions and the coordinators' state share one pool, so a default budget rejects a
 //! request only if the pool is full. The buffers for requests and responses shrink as the pool fills, because that
-//! slows clients down but rejects nothing. Established producers borrow the free part of the pool.
+//! slows clients down but rejects nothing. Producers borrow the free part of the pool.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +47,7 @@ impl ClientBudgets {
         self.producers.set_borrowable(self.borrowable(config, pool));
     }
 
-    /// The part of the pool that established producers may use beyond their budget. A budget below the default is
+    /// The part of the pool that producers may use beyond their budget. A budget below the default is
     /// meant as a cap, while a higher one must never lower their capacity.
     fn borrowable(&self, config: &BrokerConfig, pool: &PoolState) -> usize {
         if config.memory.limit.is_none() || self.producers.memory.limit() < config.memory.client_state() {
@@ -60,7 +60,7 @@ impl ClientBudgets {
     /// Producers keep their whole default budget, because a flood of groups must not evict them. They have no claim
     /// to borrowed memory, because a flood of producers must not block other clients.
     fn producer_claim(&self, config: &BrokerConfig) -> usize {
-        self.producers.used_bytes().max(self.producers.memory.limit().min(config.memory.client_state()))
+        self.producers.memory.used().max(config.memory.client_state()).min(self.producers.memory.limit())
     }
 
     /// The limits that the controller has to enforce for this broker.
@@ -83,7 +83,7 @@ impl ClientBudgets {
     /// The present budgets for requests and for responses. One that `server.properties` sets does not shrink.
     pub fn buffer_limits(&self, config: &BrokerConfig) -> (usize, usize) {
         let coordinators: usize = Budget::ALL.into_iter().map(|budget| self.coordinators.used(budget)).sum();
-        let producers = self.producers.used_bytes() + self.producers.borrowed_bytes();
+        let producers = self.producers.memory.used();
         let state = self.pool.lock().partition_bytes + producers + coordinators;
         let left = MemoryBudgets::within(config.memory.limit.map(|limit| {
             let excess = state.saturating_sub(limit / 16);
@@ -155,6 +155,16 @@ mod tests {
         assert_eq!(borrowable(80, 8), 18);
         assert_eq!(borrowable(0, 16), 90);
         assert_eq!(borrowable(0, 7), 0);
+    }
+
+    #[test]
+    fn borrowed_memory_stays_available_to_the_other_budgets() {
+        let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
+        let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&config.budgets.producers.memory));
+        producers.set(200 * MIB);
+        config.budgets.configure(&config, &MetadataImage::default());
+        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 98);
+        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 98);
     }
 
     #[test]

@@ -45,7 +45,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text("partitions")], broker.config.budgets.partition_rejections());
     page.value(&PRODUCER_IDS_BORROWED, broker.config.budgets.producers.borrowed_bytes());
     page.value(&PRODUCER_IDS_EVICTED, broker.config.budgets.producers.evicted.get());
-    page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.config.budgets.producers.evicted_established.get());
+    page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.config.budgets.producers.evicted_early.get());
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
     page.value(&FETCH_ZERO_COPY_BYTES, responses.zero_copy_bytes.get());
     page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());

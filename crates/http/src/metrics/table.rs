@@ -89,11 +89,11 @@ metrics! {
         MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
             "Requests rejected because they did not fit a budget for client state.";
         PRODUCER_IDS_BORROWED = Gauge "raftsman_producer_ids_borrowed_bytes" []
-            "The part of the used `producer_ids` budget that established producers have borrowed from the pool.";
+            "The part of the used `producer_ids` budget that producers have borrowed from the pool.";
         PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
             "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
         ESTABLISHED_PRODUCERS_EVICTED = Counter "raftsman_established_producers_evicted_total" []
-            "Evicted producer IDs that had written more than one batch to the partition.";
+            "Evicted producer IDs that had written in the last 15 minutes, and so could still retry.";
         PARTITION_BUDGET = Gauge "raftsman_partition_budget_bytes" []
             "The `partitions.max.bytes` in force on this broker or controller.";
         PARTITION_BUDGET_USED = Gauge "raftsman_partition_budget_used_bytes" []

@@ -111,9 +111,7 @@ impl LogDirectory {
             false if self.sync_volume() => PreviousShutdown::UncleanSynced,
             false => PreviousShutdown::Unclean,
         };
-        // Loading a log evicts the producers beyond `max_producer_ids`. The broker's configured limit is unknown here,
-        // so disable the limit to preserve all producer state.
-        let config = Arc::new(LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() });
+        let config = Arc::new(LogConfig::default());
         let mut recovery_points = self.read_recovery_points()?;
         let mut log_starts = self.read_log_start_offsets()?;
         let mut high_watermarks = self.read_high_watermarks()?;

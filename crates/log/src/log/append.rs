@@ -10,7 +10,7 @@ use super::Log;
 use super::partition_files::{snapshot_path, write_snapshot};
 use super::transactions::aborted_transaction;
 use crate::error::{AppendError, LogError, StorageError};
-use crate::producer::{SequenceCheck, TransactionMarker};
+use crate::producer::{Backlog, SequenceCheck, TransactionMarker};
 use crate::segment::Segment;
 use crate::tail_cache::TailCache;
 
@@ -37,6 +37,8 @@ struct CheckedBatches {
     controls: SmallVec<[Option<ControlRecord>; 1]>,
     /// Whether this is a follower's append. If so, the data need not stay in the page cache.
     is_replicated: bool,
+    /// Batches below this offset may have been written long ago.
+    backlog_end: Offset,
 }
 
 impl Log {
@@ -107,8 +109,22 @@ impl Log {
     /// As for [`Log::append_as_leader`]; `UnexpectedOffset` for batches that do not continue the log,
     /// `Batch` for corrupt ones.
     pub fn append_as_follower(&mut self, batches: Bytes, now: WallTime) -> Result<AppendInfo, AppendError> {
+        self.append_catching_up(batches, 0, now)
+    }
+
+    /// Like [`Log::append_as_follower`], for a log that may lag. `backlog_end` is the other log's high watermark, or
+    /// `Offset::MAX` if that is unknown. The producers of the batches below it do not count as having written `now`.
+    ///
+    /// # Errors
+    /// As for [`Log::append_as_follower`].
+    pub fn append_catching_up(
+        &mut self,
+        batches: Bytes,
+        backlog_end: Offset,
+        now: WallTime,
+    ) -> Result<AppendInfo, AppendError> {
         self.check_online()?;
-        let checked = check_batches(self.tail.buffer_for(batches).freeze(), true)?;
+        let checked = CheckedBatches { backlog_end, ..check_batches(self.tail.buffer_for(batches).freeze(), true)? };
         let start = self.log_start_offset;
         if self.begins_before_empty_log(&checked) {
             self.restart_with_producers(checked.headers[0].base_offset)?;
@@ -129,20 +145,19 @@ impl Log {
         self.check_online()?;
         let checked = check_batches(self.tail.buffer_for(batches).freeze(), true)?;
         self.check_continues(&checked)?;
-        self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
+        self.write(CheckedBatches { is_replicated: false, backlog_end: Offset::MAX, ..checked }, None, now)
     }
 
     /// Resets an empty log to the lower `start_offset`, so that it can accept a batch that begins before its log start
     /// offset. A reset clears the producer state, so this method puts that state back. It does so even if the reset
     /// fails, because the caller's retry could not recover the state.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
-        let producers = self.producers.clone();
+        let producers = self.producers.take();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
             LogError::Storage(error) => error,
             other => StorageError::new("restart", &self.storage.directory, std::io::Error::other(other)),
         });
         self.producers = producers;
-        self.limit_producers();
         if self.offline.is_none() {
             // Write the producer snapshot again, because even a failed reset may have removed it.
             self.snapshot_producers()?;
@@ -196,14 +211,13 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Check each batch against a copy of the producer state that includes the preceding batches. The cost of the
-        // copy does not matter, because clients never send several batches with producer ids in one append.
-        let mut producers = self.producers.clone();
+        // Check each batch against a copy of the producer state that includes the preceding batches.
+        let mut producers = self.producers.copy_for(&checked.headers);
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {
                 return Ok(Some((first, last)));
             }
-            producers.append(header, control.as_ref(), now.0);
+            producers.append(header, control.as_ref(), now.0, now.0);
         }
         Ok(None)
     }
@@ -235,7 +249,7 @@ impl Log {
         log_append_time: Option<i64>,
         now: WallTime,
     ) -> Result<AppendInfo, AppendError> {
-        let CheckedBatches { bytes, headers, controls, is_replicated } = checked;
+        let CheckedBatches { bytes, headers, controls, is_replicated, backlog_end } = checked;
         let (Some(first), Some(last)) = (headers.first(), headers.last()) else {
             return Err(AppendError::Batch(raftsman_records::BatchError::Truncated {
                 needed: raftsman_records::BATCH_HEADER_BYTES,
@@ -258,7 +272,7 @@ impl Log {
         self.take_offline_unless_transient(appended)?;
 
         for (header, control) in headers.iter().zip(&controls) {
-            self.note_appended(header, control.as_ref(), now);
+            self.note_appended(header, control.as_ref(), backlog_end, now);
         }
         assert!(next_offset > self.log_end_offset, "an append must move the log's end forward");
         self.log_end_offset = next_offset;
@@ -304,10 +318,18 @@ impl Log {
         Ok(())
     }
 
-    fn note_appended(&mut self, header: &BatchHeader, control: Option<&ControlRecord>, now: WallTime) {
+    fn note_appended(
+        &mut self,
+        header: &BatchHeader,
+        control: Option<&ControlRecord>,
+        backlog_end: Offset,
+        now: WallTime,
+    ) {
         if header.has_producer_id() {
-            let completed = self.producers.append(header, control, now.0);
-            self.limit_producers();
+            self.producers.budget().advance_to(now);
+            let backlog = Backlog { offsets: self.log_start_offset..backlog_end, written_by: now.0 };
+            let written_at = self.producers.estimate_write_time(&backlog, header.last_offset(), header.max_timestamp);
+            let completed = self.producers.append(header, control, now.0, written_at);
             if let Some(aborted) = completed.and_then(|ended| aborted_transaction(&self.producers, ended)) {
                 self.active().transactions.push(aborted);
             }
@@ -378,7 +400,7 @@ fn check_batches(bytes: Bytes, is_replicated: bool) -> Result<CheckedBatches, Ap
         controls.push(batch.control_record()?);
         headers.push(header);
     }
-    Ok(CheckedBatches { bytes, headers, controls, is_replicated })
+    Ok(CheckedBatches { bytes, headers, controls, is_replicated, backlog_end: 0 })
 }
 
 impl CheckedBatches {

@@ -22,7 +22,7 @@ pub(super) struct UndecidedTransaction {
 }
 
 impl Log {
-    fn end_of_segment(&self, i: usize) -> Offset {
+    pub(super) fn end_of_segment(&self, i: usize) -> Offset {
         self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset)
     }
 
@@ -76,7 +76,8 @@ impl Log {
             return Ok(());
         }
         let stored = read_snapshot(&self.storage, next.base_offset)?;
-        if stored.is_none_or(|it| it.producers.open_before(Offset::MAX) != self.producers.open_before(Offset::MAX)) {
+        let open = self.producers.open_before(Offset::MAX);
+        if stored.is_none_or(|it| it.in_transactions().open_before(Offset::MAX) != open) {
             self.distrust_transaction_index(i + 1)?;
         }
         Ok(())
@@ -137,9 +138,7 @@ impl Log {
     /// Replaces the producer state with the snapshot at the end of segment `i`. Returns false if there is none.
     pub(super) fn adopt_snapshot_after(&mut self, i: usize) -> Result<bool, StorageError> {
         let Some(snapshot) = read_snapshot(&self.storage, self.end_of_segment(i))? else { return Ok(false) };
-        let high_watermark = self.known_high_watermark();
-        self.producers = snapshot.producers;
-        self.on_high_watermark_updated(high_watermark);
+        self.load_producers(snapshot)?;
         Ok(true)
     }
 

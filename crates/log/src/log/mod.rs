@@ -15,7 +15,7 @@ mod journalling;
 mod lag_scans;
 mod open;
 mod partition_files;
-mod producer_limits;
+mod producer_loading;
 mod reading;
 mod rebuilding;
 mod recovery;
@@ -62,7 +62,7 @@ use crate::error::{LogError, StorageError};
 use crate::flush::SyncFailure;
 use crate::flush_marker::FlushMarker;
 use crate::journal::Journal;
-use crate::producer::{ProducerCharge, ProducerState};
+use crate::producer::ProducerState;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 use crate::tail_cache::{CacheBudget, TailCache};
@@ -110,7 +110,6 @@ pub struct Log {
     /// change does not bump `epoch_version`, and is written only with the next append or removal of records.
     empty_epoch_changed: bool,
     producers: ProducerState,
-    producer_charge: Option<ProducerCharge>,
     undecided: Vec<index_checks::UndecidedTransaction>,
     tail: TailCache,
     /// Whether the write of an append may be deferred to the next flush.

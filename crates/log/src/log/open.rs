@@ -338,7 +338,6 @@ impl Log {
             epoch_version_durable: 0,
             empty_epoch_changed: false,
             producers: crate::producer::ProducerState::default(),
-            producer_charge: None,
             undecided: Vec::new(),
             tail: TailCache::default(),
             defers_writes: false,
@@ -372,6 +371,7 @@ fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: W
     write_topic_id(&storage, topic_id)?;
     Ok(Log {
         topic_id,
+        producers: crate::producer::ProducerState::new(config.producer_budget.as_ref()),
         config,
         segments: vec![segment],
         caps: Some(Caps::default()),

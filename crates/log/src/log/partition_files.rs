@@ -184,7 +184,7 @@ pub(super) fn write_snapshot(
 /// Returns the snapshot as of `offset`. Returns `None` if it is missing or unreadable.
 pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
     let bytes = read_rebuildable(&*storage.fs, &snapshot_path(storage, offset))?;
-    Ok(bytes.and_then(|bytes| decode_snapshot(&bytes, offset).ok()))
+    Ok(bytes.and_then(|bytes| decode_snapshot(bytes, offset).ok()))
 }
 
 /// Returns whether there is a snapshot file for `offset`, readable or not.
@@ -215,12 +215,12 @@ pub(super) fn load_snapshot(
     storage: &LogStorage,
     snapshots: &[Offset],
     limit: Offset,
-) -> Result<Option<(Offset, ProducerState)>, StorageError> {
+) -> Result<Option<ProducerSnapshot>, StorageError> {
     for offset in snapshots.iter().rev().copied().filter(|offset| *offset <= limit) {
         let path = snapshot_path(storage, offset);
         let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { continue };
-        match decode_snapshot(&bytes, offset) {
-            Ok(snapshot) => return Ok(Some((offset, snapshot.producers))),
+        match decode_snapshot(bytes, offset) {
+            Ok(snapshot) => return Ok(Some(snapshot)),
             Err(reason) => {
                 tracing::warn!(snapshot = %path.display(), reason, "removing an unreadable producer snapshot");
                 remove_snapshot(storage, offset)?;

@@ -11,6 +11,7 @@ use crate::atomic_file::remove_if_exists;
 use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::TransactionIndex;
+use crate::producer::{ProducerState, WriteTimes};
 
 impl Log {
     /// Rebuilds the indexes of the segment with this base offset, if there is one. The next flush
@@ -121,12 +122,14 @@ impl Log {
     /// replaying the batches since the previous snapshot.
     fn rebuild_transactions(&mut self, i: usize) -> Result<(), ReadError> {
         let snapshot = load_snapshot(&self.storage, &list_snapshots(&self.storage)?, self.segments[i].base_offset)?;
-        let (from, mut producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));
+        let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         (first..=i).try_for_each(|replayed| self.check_segment(replayed))?;
+        let mut producers = ProducerState::new(Some(&self.producers.budget().for_copy()));
         producers.unreplicated.update_high_watermark(self.known_high_watermark());
         let current = std::mem::replace(&mut self.producers, producers);
-        let rebuilt = self.replay_and_write(first, i, from);
+        let loaded = snapshot.map_or(Ok(()), |snapshot| self.load_producers(snapshot));
+        let rebuilt = loaded.and_then(|()| self.replay_and_write(first, i, from, &current.write_times()));
         self.producers = current;
         rebuilt?;
         tracing::warn!(
@@ -136,11 +139,17 @@ impl Log {
         Ok(())
     }
 
-    fn replay_and_write(&mut self, first: usize, i: usize, from: Offset) -> Result<(), StorageError> {
+    fn replay_and_write(
+        &mut self,
+        first: usize,
+        i: usize,
+        from: Offset,
+        times: &WriteTimes,
+    ) -> Result<(), StorageError> {
         let mut aborted = Vec::new();
         for replayed in first..=i {
             aborted.clear();
-            self.replay_segment(replayed, from, &mut aborted)?;
+            self.replay_segment(replayed, from, times, &mut aborted)?;
         }
         if self.has_corrupt_transaction_index(i)? {
             remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;

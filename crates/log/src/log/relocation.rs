@@ -45,8 +45,7 @@ impl Log {
         self.compacted_upto = original.compacted_upto.min(self.checkpointed_recovery_point);
         self.config = Arc::clone(&original.config);
         self.last_flush = original.last_flush;
-        self.producers = original.producers.clone();
-        self.limit_producers();
+        self.producers.copy_from(&original.producers);
         Ok(())
     }
 }

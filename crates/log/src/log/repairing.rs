@@ -86,7 +86,8 @@ impl Log {
     }
 
     fn known_transactions(&self, segment: Range<Offset>) -> Result<KnownTransactions, StorageError> {
-        let at_start = read_snapshot(&self.storage, segment.start)?.map(|it| it.producers.active()).unwrap_or_default();
+        let at_start =
+            read_snapshot(&self.storage, segment.start)?.map(|it| it.in_transactions().active()).unwrap_or_default();
         match self.find_aborted_transactions(&self.storage, segment.start, segment.end) {
             Ok(mut aborted) => {
                 aborted.extend(self.presumed_aborts(segment));

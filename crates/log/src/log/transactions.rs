@@ -16,7 +16,8 @@ use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::{AbortedTransaction, TransactionIndex};
 use crate::producer::{
-    ActiveProducer, CompletedTransaction, NOT_SEEN, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot,
+    ActiveProducer, Backlog, CompletedTransaction, NOT_SEEN, ProducerState, TransactionSeal, WriteTimes,
+    decode_snapshot, encode_snapshot,
 };
 use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
@@ -138,14 +139,16 @@ impl Log {
         let in_doubt = self.segments.iter().find(|segment| segment.needs_transaction_index);
         let limit = in_doubt.map_or(end, |segment| segment.base_offset.min(end));
         let snapshot = load_snapshot(&self.storage, &snapshots, limit)?;
-        let (from, producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));
+        let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
         let high_watermark = self.known_high_watermark().min(end);
-        self.producers = producers;
+        let times = self.producers.write_times();
+        self.producers = ProducerState::new(self.config.producer_budget.as_ref());
+        self.producers.budget().advance_to(self.last_flush);
         self.on_high_watermark_updated(high_watermark);
-        self.replay_producers(from)?;
+        snapshot.map_or(Ok(()), |snapshot| self.load_producers(snapshot))?;
+        self.replay_producers(from, &times)?;
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
-        self.limit_producers();
         // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.
         let snapshots = match snapshots.is_empty() && self.segments.len() == 1 {
             true => snapshots,
@@ -190,14 +193,13 @@ impl Log {
         if self.log_start_offset != at || snapshot.is_empty() {
             return Ok(());
         }
-        match decode_snapshot(snapshot, at) {
-            Ok(snapshot) => self.producers = snapshot.producers,
+        match decode_snapshot(snapshot.to_vec(), at) {
+            Ok(snapshot) => self.load_producers(snapshot)?,
             Err(reason) => {
                 tracing::warn!(log = %self.storage.directory.display(), "ignoring an invalid producer snapshot from the leader: {reason}");
                 return Ok(());
             }
         }
-        self.limit_producers();
         Ok(self.snapshot_producers()?)
     }
 
@@ -233,7 +235,7 @@ impl Log {
     }
 
     /// Replays the batches at or after offset `from` to update the producer state.
-    fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
+    fn replay_producers(&mut self, from: Offset, times: &WriteTimes) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         let mut has_missed_batches = false;
         for i in 0..self.segments.len() {
@@ -246,7 +248,7 @@ impl Log {
             }
             let mut aborted = Vec::new();
             if !is_without_producers && from < self.log_end_offset {
-                match self.replay_segment(i, from, &mut aborted) {
+                match self.replay_segment(i, from, times, &mut aborted) {
                     // The file was removed while the log was open, or a sealed segment has a bad block.
                     Err(error) if error.is_not_found() || (error.is_unreadable() && i + 1 < bases.len()) => {
                         self.segments[i].is_incomplete = true;
@@ -344,7 +346,7 @@ impl Log {
         };
         let Some(snapshot) = read_snapshot(&self.storage, end)?.filter(|old| old.seal.is_some()) else { return Ok(()) };
         let seal = self.segments[i].transactions.seal(&self.storage, segment_base)?;
-        write_snapshot(&self.storage, end, &snapshot.producers, seal)?;
+        write_renamed(&*self.storage.fs, &snapshot_path(&self.storage, end), &snapshot.resealed(seal), false)?;
         self.unsynced_side_files.push(snapshot_path(&self.storage, end));
         Ok(())
     }
@@ -355,6 +357,7 @@ impl Log {
         &mut self,
         i: usize,
         from: Offset,
+        times: &WriteTimes,
         aborted: &mut Vec<AbortedTransaction>,
     ) -> Result<(), StorageError> {
         let segment = &self.segments[i];
@@ -362,6 +365,7 @@ impl Log {
         let file = segment.reader(&self.storage)?;
         let start = segment.checked_floor_position(&self.storage, from)?;
         let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, 4 * LOOKUP_BLOCK_BYTES);
+        let backlog = Backlog { offsets: from..self.end_of_segment(i), written_by: segment.modified(&self.storage)? };
         while let Scanned::Batch(header) = scanner.header()? {
             if header.base_offset >= from && header.has_producer_id() {
                 let control = match header.is_control() {
@@ -370,8 +374,10 @@ impl Log {
                 };
                 match control {
                     Ok(control) => {
-                        let completed = self.producers.append(&header, control.as_ref(), NOT_SEEN);
-                        self.producers.enforce_limit(self.config.max_producer_ids);
+                        let offset = header.last_offset();
+                        let estimate = || self.producers.estimate_write_time(&backlog, offset, header.max_timestamp);
+                        let written_at = times.latest(offset).unwrap_or_else(estimate);
+                        let completed = self.producers.append(&header, control.as_ref(), NOT_SEEN, written_at);
                         aborted.extend(completed.and_then(|ended| aborted_transaction(&self.producers, ended)));
                     }
                     Err(error) => {

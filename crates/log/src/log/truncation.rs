@@ -253,7 +253,6 @@ impl Log {
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();
-        self.limit_producers();
         self.undecided.clear();
         if self.epochs.clear() {
             self.epoch_version += 1;

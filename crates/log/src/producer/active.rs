@@ -1,5 +1,8 @@
+use std::sync::Arc;
+
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
+use super::entry::ProducerEntry;
 use super::state::ProducerState;
 
 /// The state of a producer in a log.
@@ -21,7 +24,7 @@ pub struct ActiveProducer {
 impl ProducerState {
     /// Returns all producers in ascending order of their ids.
     pub(crate) fn active(&self) -> Vec<ActiveProducer> {
-        let describe = |(id, entry): (ProducerId, &super::entry::ProducerEntry)| ActiveProducer {
+        let describe = |(id, entry): (ProducerId, Arc<ProducerEntry>)| ActiveProducer {
             id,
             epoch: entry.epoch,
             last_sequence: entry.last_sequence(),

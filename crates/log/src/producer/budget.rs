@@ -1,213 +1,158 @@
 //! Limits the producer state of all logs of a broker (`producer.ids.max.bytes`).
 //!
-//! Producers are evicted rather than rejected, because a follower and a restarting broker have to accept whatever the
-//! log contains. New and established producers have separate allowances, so that neither kind can displace the other.
-//! Established producers can also borrow memory that the broker does not need otherwise, which is outside the budget.
+//! While the producers exceed the budget and the free memory that they may borrow, the one with the oldest last write
+//! is evicted, whichever log has it. Producers are evicted rather than rejected, because a follower and a restarting
+//! broker have to accept whatever the log contains.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicI64, AtomicUsize};
+use std::sync::{Arc, Mutex, Weak};
 
-use raftsman_types::{BudgetCharge, Counter, StateBudget};
+use raftsman_types::{Counter, StateBudget, WallTime};
 
-use super::counts::ProducerCounts;
-use super::state::ProducerState;
+use super::entry::ProducerEntry;
+use super::table::{ProducerTable, lock};
 
-/// The average memory for one producer in one log, including the free slots of the hash table.
-pub const PRODUCER_BYTES: usize = 200;
-/// The same for a producer that has all its recent batches, as those that borrow memory usually do.
-pub const ESTABLISHED_PRODUCER_BYTES: usize = 256;
+/// The memory for one producer in one log, with all its recent batches.
+pub const PRODUCER_BYTES: usize = 256;
 
-/// The producers that a log may keep even if the budget is exhausted.
-const MIN_KEPT: ProducerCounts = ProducerCounts { new: 4, established: 8 };
+/// A producer that has not written for this long has no batch left to retry. The default delivery timeout is 2 minutes
+/// in Java and 5 in librdkafka.
+pub const RETRY_WINDOW_MS: i64 = 15 * 60 * 1000;
 
-/// The memory for producer state that the logs of a broker share.
+/// An append adds at most one producer, so this lowers any excess, and no append has to remove all of it.
+const EVICTIONS_PER_APPEND: usize = 2;
+
+/// A table's position in the eviction queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct QueuePosition {
+    /// No evictable producer of the table is older. Appends do not raise it, so that they rarely lock the queue.
+    pub(super) written_at: i64,
+    ticket: usize,
+}
+
+/// The memory for producer state that the logs of a broker share. It is unlimited by default.
 #[derive(Debug, Default)]
 pub struct ProducerBudget {
+    /// The usage includes borrowed memory, and the limit does not.
     pub memory: Arc<StateBudget>,
-    /// Producers that logs have evicted to stay within the budget.
     pub evicted: Counter,
-    /// The evicted producers that were established.
-    pub evicted_established: Counter,
-    established_evicted_at: Mutex<Option<Instant>>,
-    /// How many established producers fit into the memory that they may borrow.
-    max_borrowers: AtomicUsize,
-    /// The same for appends. It follows a decrease only after the fair limits were applied, because the next log that
-    /// grows would otherwise have to return all the memory.
-    tolerated_borrowers: AtomicUsize,
-    new: AtomicUsize,
-    established: AtomicUsize,
-    logs_with_producers: AtomicUsize,
-    opening_logs: AtomicUsize,
+    /// The evicted producers that could still have retried a batch.
+    pub evicted_early: Counter,
+    borrowable: AtomicUsize,
+    /// The latest time that a log or the broker has reported, ms since 1970.
+    now: AtomicI64,
+    /// Until when an evicted producer could retry, ms since 1970.
+    retries_until: AtomicI64,
+    /// The tables with evictable producers. A thread that holds this lock must not lock a table.
+    queue: Mutex<BTreeMap<QueuePosition, Weak<Mutex<ProducerTable>>>>,
+    next_ticket: AtomicUsize,
+}
+
+impl PartialEq for ProducerBudget {
+    fn eq(&self, other: &ProducerBudget) -> bool {
+        std::ptr::eq(self, other)
+    }
 }
 
 impl ProducerBudget {
-    /// Runs `open`, and meanwhile reserves a share for each of the `count` logs that it opens. The logs take
-    /// `bytes` of the memory that producers may borrow.
-    pub fn while_opening<T>(&self, count: usize, bytes: usize, open: impl FnOnce() -> T) -> T {
-        self.set_borrowable(self.borrowable_bytes().saturating_sub(bytes));
-        self.opening_logs.fetch_add(count, Ordering::Relaxed);
-        let opened = open();
-        self.opening_logs.fetch_sub(count, Ordering::Relaxed);
-        opened
-    }
-
-    /// When a log last evicted an established producer.
-    pub fn established_evicted_at(&self) -> Option<Instant> {
-        *self.established_evicted_at.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Sets the memory that established producers may use beyond the budget. Those that no longer fit count against the
-    /// budget again.
+    /// Sets the memory that producers may use beyond the budget. [`ProducerBudget::enforce`] returns any excess.
     pub fn set_borrowable(&self, bytes: usize) {
-        let borrowers = bytes / ESTABLISHED_PRODUCER_BYTES;
-        self.max_borrowers.store(borrowers, Ordering::Relaxed);
-        self.tolerated_borrowers.store(borrowers.max(self.borrowers(&self.tolerated_borrowers)), Ordering::Relaxed);
+        self.borrowable.store(bytes, Relaxed);
     }
 
-    pub fn borrowable_bytes(&self) -> usize {
-        self.max_borrowers.load(Ordering::Relaxed) * ESTABLISHED_PRODUCER_BYTES
+    /// Takes `bytes` from the memory that producers may borrow, until that is next set.
+    pub fn reduce_borrowable(&self, bytes: usize) {
+        let mut seen = self.borrowable.load(Relaxed);
+        while let Err(changed) = self.borrowable.compare_exchange(seen, seen.saturating_sub(bytes), Relaxed, Relaxed) {
+            seen = changed;
+        }
+    }
+
+    /// The budget and the memory that producers may borrow.
+    pub fn capacity_bytes(&self) -> usize {
+        self.memory.limit().saturating_add(self.borrowable.load(Relaxed))
     }
 
     pub fn borrowed_bytes(&self) -> usize {
-        self.borrowers(&self.max_borrowers) * ESTABLISHED_PRODUCER_BYTES
+        self.memory.used().saturating_sub(self.memory.limit())
     }
 
-    /// The used part of the budget, which excludes borrowed memory.
-    pub fn used_bytes(&self) -> usize {
-        self.used_without(self.borrowers(&self.max_borrowers))
+    /// Whether an evicted producer could still retry a batch, which would then be written twice.
+    pub fn may_miss_retries(&self) -> bool {
+        self.now() < self.retries_until.load(Relaxed)
     }
 
-    fn used_without(&self, borrowers: usize) -> usize {
-        self.memory.used().saturating_sub(borrowers * PRODUCER_BYTES)
+    /// Evicts the producers that no longer fit. Call it periodically, because it also tells an idle broker's budget the
+    /// time.
+    pub fn enforce(&self, now: WallTime) {
+        self.now.store(now.0, Relaxed);
+        // The clock may have been set back.
+        self.retries_until.fetch_min(now.0.saturating_add(RETRY_WINDOW_MS), Relaxed);
+        while self.memory.used() > self.capacity_bytes() && self.evict_oldest() {}
     }
 
-    fn is_exhausted(&self) -> bool {
-        self.used_without(self.borrowers(&self.tolerated_borrowers)) > self.memory.limit()
+    pub(crate) fn now(&self) -> i64 {
+        self.now.load(Relaxed)
     }
 
-    /// Whether it is time to apply [`ProducerBudget::fair_limits`] to all logs.
-    pub fn is_nearly_full(&self) -> bool {
-        self.used_bytes() > self.memory.limit() / 16 * 15
-    }
-
-    /// Returns the highest limits per log with which `logs` use at most 7/8 of the budget. Only the logs with the most
-    /// producers lose any.
-    pub fn fair_limits(&self, logs: &[ProducerCounts]) -> ProducerCounts {
-        let allowed = self.allowances(self.capacity() / 8 * 7, self.borrowers(&self.max_borrowers));
-        let new = fair_limit(logs.iter().map(|log| log.new).collect(), allowed.new);
-        let established = fair_limit(logs.iter().map(|log| log.established).collect(), allowed.established);
-        ProducerCounts { new: new.max(MIN_KEPT.new), established: established.max(MIN_KEPT.established) }
-    }
-
-    /// Returns the limits for a log that grows while the budget is exhausted. The share is halved, because idle logs
-    /// keep more than theirs until the fair limits are applied. The log, which has `own` producers, loses little more
-    /// than the excess of the established ones.
-    fn overflow_limits(&self, own: ProducerCounts) -> ProducerCounts {
-        let counts = self.counts();
-        let allowed = self.allowances(self.capacity(), self.borrowers(&self.tolerated_borrowers));
-        let logs = self.logs_with_producers.load(Ordering::Relaxed).max(self.opening_logs.load(Ordering::Relaxed));
-        let share = |count, allowed: usize| if count > allowed { allowed / logs.max(1) / 2 } else { usize::MAX };
-        let excess = counts.established.saturating_sub(allowed.established);
-        let kept = own.established.saturating_sub(excess + (own.established + own.new) / 16);
-        ProducerCounts {
-            new: share(counts.new, allowed.new).max(MIN_KEPT.new),
-            established: share(counts.established, allowed.established).max(kept).max(MIN_KEPT.established),
+    pub(crate) fn advance_to(&self, now: WallTime) {
+        if now.0 > self.now() {
+            self.now.fetch_max(now.0, Relaxed);
         }
     }
 
-    /// Divides `capacity` between the producers that count against the budget, and adds those in borrowed memory.
-    fn allowances(&self, capacity: usize, borrowers: usize) -> ProducerCounts {
-        let counts = self.counts();
-        let within_budget = ProducerCounts { established: counts.established.saturating_sub(borrowers), ..counts };
-        let allowed = within_budget.allowances(capacity);
-        ProducerCounts { established: allowed.established + borrowers, ..allowed }
+    /// Returns a separate budget for a temporary copy of producer state, which must not displace the original.
+    pub(crate) fn for_copy(&self) -> Arc<ProducerBudget> {
+        let copy = ProducerBudget::default();
+        copy.memory.set_limit(self.capacity_bytes().saturating_sub(self.memory.used()).max(self.memory.limit()));
+        Arc::new(copy)
     }
 
-    /// The established producers in borrowed memory. Borrowing begins once they fill half of the budget.
-    fn borrowers(&self, limit: &AtomicUsize) -> usize {
-        let excess = self.established.load(Ordering::Relaxed).saturating_sub(self.capacity() / 2);
-        excess.min(limit.load(Ordering::Relaxed))
-    }
-
-    fn capacity(&self) -> usize {
-        self.memory.limit() / PRODUCER_BYTES
-    }
-
-    fn counts(&self) -> ProducerCounts {
-        ProducerCounts { new: self.new.load(Ordering::Relaxed), established: self.established.load(Ordering::Relaxed) }
-    }
-}
-
-/// Returns the highest limit for which the sum of the limited `counts` is at most `total` (max-min fairness).
-fn fair_limit(mut counts: Vec<usize>, mut total: usize) -> usize {
-    counts.sort_unstable();
-    for (index, count) in counts.iter().enumerate() {
-        let share = total / (counts.len() - index);
-        if *count > share {
-            return share;
-        }
-        total -= count;
-    }
-    usize::MAX
-}
-
-/// One log's part of the [`ProducerBudget`].
-#[derive(Debug)]
-pub(crate) struct ProducerCharge {
-    budget: Arc<ProducerBudget>,
-    memory: BudgetCharge,
-    counts: ProducerCounts,
-}
-
-impl ProducerCharge {
-    pub(crate) fn new(budget: Arc<ProducerBudget>) -> ProducerCharge {
-        let memory = BudgetCharge::new(Arc::clone(&budget.memory));
-        ProducerCharge { budget, memory, counts: ProducerCounts::default() }
-    }
-
-    /// Charges for `producers`, and evicts some of them if the budget is exhausted.
-    pub(crate) fn update(&mut self, producers: &mut ProducerState) {
-        let has_grown = producers.len() * PRODUCER_BYTES > self.memory.bytes();
-        self.set(producers.counts(), producers.len());
-        if !has_grown || !self.budget.is_exhausted() {
-            return;
-        }
-        let limits = self.budget.overflow_limits(self.counts);
-        let ProducerCounts { new, established } = self.counts;
-        // An eviction visits all producers of the log, so it waits until it can remove a sixteenth of them.
-        if new.saturating_sub(limits.new) + established.saturating_sub(limits.established) > producers.len() / 16 {
-            self.evict(producers, limits);
-        }
-    }
-
-    pub(crate) fn evict(&mut self, producers: &mut ProducerState, limits: ProducerCounts) {
-        let (before, established) = (producers.len(), producers.counts().established);
-        producers.evict(limits);
-        if producers.counts().established < established {
-            self.budget.evicted_established.add((established - producers.counts().established) as u64);
-            *self.budget.established_evicted_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-        }
-        self.budget.evicted.add((before - producers.len()) as u64);
-        self.set(producers.counts(), producers.len());
-    }
-
-    fn set(&mut self, counts: ProducerCounts, producers: usize) {
-        let replace = |total: &AtomicUsize, before: usize, after: usize| {
-            if before != after {
-                total.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
+    /// Evicts if memory is short after a change to a table, which the caller must have unlocked. The memory for that
+    /// table's snapshot is not free to borrow, because one log may have most of the producers.
+    pub(super) fn make_room(&self, snapshot_bytes: usize) {
+        let capacity = self.capacity_bytes().saturating_sub(snapshot_bytes).max(self.memory.limit());
+        for _ in 0..EVICTIONS_PER_APPEND {
+            if self.memory.used() <= capacity || !self.evict_oldest() {
+                return;
             }
-        };
-        replace(&self.budget.new, self.counts.new, counts.new);
-        replace(&self.budget.established, self.counts.established, counts.established);
-        replace(&self.budget.logs_with_producers, self.memory.bytes().min(1), producers.min(1));
-        self.counts = counts;
-        self.memory.set(producers * PRODUCER_BYTES);
+        }
     }
-}
 
-impl Drop for ProducerCharge {
-    fn drop(&mut self) {
-        self.set(ProducerCounts::default(), 0);
+    /// Returns false if no producer is evictable.
+    fn evict_oldest(&self) -> bool {
+        loop {
+            let first = lock(&self.queue).first_key_value().map(|(position, table)| (*position, table.upgrade()));
+            let Some((position, table)) = first else { return false };
+            let Some(table) = table else {
+                self.dequeue(position);
+                continue;
+            };
+            if let Some(entry) = lock(&table).evict_or_requeue(position) {
+                self.record_eviction(&entry);
+                return true;
+            }
+        }
+    }
+
+    fn record_eviction(&self, entry: &ProducerEntry) {
+        self.evicted.add(1);
+        let retries_until = entry.written_at.min(self.now()).saturating_add(RETRY_WINDOW_MS);
+        if entry.has_retriable_batch() && self.now() < retries_until {
+            self.evicted_early.add(1);
+            self.retries_until.fetch_max(retries_until, Relaxed);
+        }
+    }
+
+    pub(super) fn enqueue(&self, written_at: i64, table: Weak<Mutex<ProducerTable>>) -> QueuePosition {
+        let position = QueuePosition { written_at, ticket: self.next_ticket.fetch_add(1, Relaxed) };
+        lock(&self.queue).insert(position, table);
+        position
+    }
+
+    pub(super) fn dequeue(&self, position: QueuePosition) {
+        lock(&self.queue).remove(&position);
     }
 }

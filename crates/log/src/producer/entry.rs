@@ -37,8 +37,10 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: i64,
     /// When the log received the last batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
-    /// Orders producers for eviction. It is the offset of the producer's last data batch, or of its last transaction
-    /// marker if the current epoch has no data. Unlike a time, an offset is the same on every replica.
+    /// When the last batch or marker was written, ms since 1970. It orders producers for eviction. Unlike `seen_at`, it
+    /// survives a restart, but it may be an estimate, so it never makes a producer expire.
+    pub(crate) written_at: i64,
+    /// The offset of the last batch or marker. After loading a snapshot, it is only a lower bound.
     pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.
     pub(crate) transaction_start: Offset,
@@ -56,6 +58,7 @@ impl ProducerEntry {
             coordinator_epoch: -1,
             last_timestamp: -1,
             seen_at: NOT_SEEN,
+            written_at: 0,
             active_at: -1,
             transaction_start: -1,
             last_marker: -1,
@@ -69,19 +72,13 @@ impl ProducerEntry {
     }
 
     /// Returns a sort key that puts the least recently active producer first.
-    pub(crate) fn recency(&self) -> (Offset, bool, i64) {
-        (self.active_at, self.batches.is_empty(), self.last_timestamp)
+    pub(crate) fn recency(&self) -> (i64, Offset) {
+        (self.written_at, self.active_at)
     }
 
-    /// Whether the producer has written at most one batch to this log, and has no open transaction. The sequence number
-    /// and the epoch tell, so all replicas agree, and a producer that returns after its eviction is not new.
-    pub(crate) fn is_new(&self) -> bool {
-        self.transaction_start < 0
-            && match self.batches.last() {
-                Some(batch) => self.epoch.0 == 0 && batch.first_sequence() == 0,
-                // The marker of the first transaction may have bumped the epoch.
-                None => self.epoch.0 <= 1,
-            }
+    /// Whether the producer has a batch that is not part of an ended transaction.
+    pub(crate) fn has_retriable_batch(&self) -> bool {
+        self.last_data_offset().is_some_and(|offset| !self.has_ended_transaction_at(offset))
     }
 
     pub(crate) fn last_sequence(&self) -> i32 {
@@ -111,11 +108,7 @@ impl ProducerEntry {
             self.batches.clear();
         }
         if header.base_sequence != NO_SEQUENCE {
-            if self.batches.len() == BATCHES_PER_PRODUCER {
-                self.batches.remove(0);
-            }
-            self.batches.reserve_exact(1);
-            self.batches.push(AppendedBatch {
+            self.push_batch(AppendedBatch {
                 last_sequence: header.last_sequence(),
                 last_offset: header.last_offset(),
                 offset_delta: header.last_offset_delta,
@@ -129,6 +122,14 @@ impl ProducerEntry {
         }
     }
 
+    pub(super) fn push_batch(&mut self, batch: AppendedBatch) {
+        if self.batches.len() == BATCHES_PER_PRODUCER {
+            self.batches.remove(0);
+        }
+        self.batches.reserve_exact(1);
+        self.batches.push(batch);
+    }
+
     /// Records a transaction marker.
     pub(crate) fn end_transaction(&mut self, header: &BatchHeader, coordinator_epoch: i32, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);
@@ -137,11 +138,11 @@ impl ProducerEntry {
         self.seen_at = seen_at;
         self.transaction_start = -1;
         self.last_marker = header.last_offset();
-        self.active_at = self.last_data_offset().unwrap_or(self.last_marker);
+        self.active_at = self.last_marker;
     }
 
     /// Switches to `epoch`. A new epoch clears the recent batches, because its sequence numbers restart at 0.
-    fn adopt_epoch(&mut self, epoch: ProducerEpoch) {
+    pub(super) fn adopt_epoch(&mut self, epoch: ProducerEpoch) {
         if epoch != self.epoch {
             self.epoch = epoch;
             self.batches = Vec::new();

@@ -2,18 +2,18 @@
 //! detect duplicate and out-of-order sequence numbers, and the first offset of the open transaction.
 
 mod active;
+mod age;
 mod budget;
-mod counts;
 mod entry;
 mod marker;
 mod snapshot;
 mod state;
+mod table;
 mod unreplicated;
 
 pub use active::ActiveProducer;
-pub(crate) use budget::ProducerCharge;
-pub use budget::{ESTABLISHED_PRODUCER_BYTES, PRODUCER_BYTES, ProducerBudget};
-pub use counts::ProducerCounts;
+pub(crate) use age::{Backlog, WriteTimes};
+pub use budget::{PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS};
 pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
 pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot, without_trailer};

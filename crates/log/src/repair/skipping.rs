@@ -20,7 +20,7 @@ const BLOCK_BYTES: usize = 256 * 1024;
 /// The transaction state of one segment that is known without reading the segment's batches.
 #[derive(Debug, Default)]
 pub(crate) struct KnownTransactions {
-    /// The state of the active producers at the start of the segment.
+    /// The producers with an open transaction at the start of the segment.
     pub(crate) at_start: Vec<ActiveProducer>,
     /// The state of the active producers at the end of the log.
     pub(crate) at_end: Vec<ActiveProducer>,

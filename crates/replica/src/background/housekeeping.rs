@@ -21,14 +21,11 @@ pub(crate) const TICK: Duration = Duration::from_millis(100);
 const REMOVAL_TIME: Duration = Duration::from_millis(25);
 /// How long a retention check is postponed while deletion is suspended, for example without controller contact.
 const RETENTION_RETRY: Duration = Duration::from_secs(1);
-/// The least time between two evictions of producers from all logs.
-const EVICTION_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
-    eviction_at: MonotonicTime,
     /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
     copy_at: Option<MonotonicTime>,
     /// When the next deleted replica's files are due for removal. Updated by `remove_retired`.
@@ -45,7 +42,6 @@ impl Housekeeping {
             checkpoint_at: now + core.config.checkpoint_interval,
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
-            eviction_at: now,
             copy_at: next_copy(core),
             removal_at: None,
             reported_response: core.contact.last_response(),
@@ -119,17 +115,10 @@ impl Housekeeping {
         self.limit_producers(inner, now);
     }
 
-    /// Expires idle producers. If their budget is nearly full, also evicts producers from the logs that have the most.
+    /// Evicts the producers whose memory is needed elsewhere, and expires idle ones.
     fn limit_producers(&mut self, inner: &Replicas, now: MonotonicTime) {
         let core = &inner.core;
-        let budget = &core.config.producer_budget;
-        if now >= self.eviction_at && budget.is_nearly_full() {
-            self.eviction_at = now + EVICTION_INTERVAL;
-            let replicas = inner.replicas_and_copies();
-            let counts: Vec<_> = replicas.iter().filter_map(|replica| replica.evictable_producers()).collect();
-            let limits = budget.fair_limits(&counts);
-            replicas.iter().for_each(|replica| replica.evict_producers(limits));
-        }
+        core.config.producer_budget.enforce(core.wall_time());
         if now >= self.expiration_at {
             self.expiration_at = now + core.config.producer_id_check_interval;
             for partition in inner.replicas() {

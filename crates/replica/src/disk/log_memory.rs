@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_log::{CacheBudget, Log, ProducerBudget};
+use raftsman_log::{CacheBudget, Log};
 
 use crate::ReplicaConfig;
 
@@ -9,7 +9,6 @@ use crate::ReplicaConfig;
 pub(crate) struct LogMemory {
     tail_caches: Arc<CacheBudget>,
     deferred_writes: Arc<CacheBudget>,
-    producers: Arc<ProducerBudget>,
 }
 
 impl LogMemory {
@@ -17,7 +16,6 @@ impl LogMemory {
         LogMemory {
             tail_caches: Arc::new(CacheBudget::new(config.tail_cache_bytes)),
             deferred_writes: Arc::new(CacheBudget::new(config.deferred_bytes)),
-            producers: Arc::clone(&config.producer_budget),
         }
     }
 
@@ -31,6 +29,5 @@ impl LogMemory {
     pub fn grant(&self, log: &mut Log) {
         log.set_cache_budget(Arc::clone(&self.tail_caches));
         log.set_deferral_budget(Arc::clone(&self.deferred_writes));
-        log.set_producer_budget(Arc::clone(&self.producers));
     }
 }

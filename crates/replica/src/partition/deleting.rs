@@ -67,18 +67,6 @@ impl Partition {
         }
     }
 
-    /// Returns `None` if the replica is busy, for example because its disk hangs.
-    pub fn evictable_producers(&self) -> Option<raftsman_log::ProducerCounts> {
-        Some(self.state.try_lock()?.log.evictable_producers())
-    }
-
-    /// Evicts the producers in excess of `limits`, unless the replica is busy.
-    pub fn evict_producers(&self, limits: raftsman_log::ProducerCounts) {
-        if let Some(mut state) = self.state.try_lock() {
-            state.log.evict_producers(limits);
-        }
-    }
-
     /// Applies the topic's retention settings: rolls the active segment if it is due, and deletes old segments.
     /// Records are kept until they are committed and, in a tiered topic, copied to object storage.
     pub fn apply_retention(self: &Arc<Self>) {

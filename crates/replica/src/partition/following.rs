@@ -170,6 +170,7 @@ impl Partition {
         event: FollowerEvent,
         mut payload: Option<Bytes>,
     ) {
+        let committed = if let FollowerEvent::Data { high_watermark, .. } = event { high_watermark } else { 0 };
         let mut events: Events = smallvec![event];
         let mut effects = EFFECTS.take();
         while let Some(event) = events.pop() {
@@ -196,7 +197,7 @@ impl Partition {
                     }
                     FollowerEffect::Append => {
                         let records = payload.take().unwrap_or_default();
-                        events.extend(self.append_from_leader(state, leader_epoch, records));
+                        events.extend(self.append_from_leader(state, leader_epoch, records, committed));
                     }
                     // Postpone the truncation while the disk is unresponsive. It would block the replication stream,
                     // which also serves replicas in other log directories.
@@ -309,6 +310,7 @@ impl Partition {
         state: &mut ReplicaState,
         leader_epoch: LeaderEpoch,
         records: Bytes,
+        committed: Offset,
     ) -> Events {
         if let Err(reason) = check(&records, leader_epoch) {
             tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
@@ -321,7 +323,7 @@ impl Partition {
         state.log.defer_writes(defers);
         let generation = state.log.generation();
         let write = self.directory().disk.begin_write(self.core.now());
-        let written = state.log.append_as_follower(records, self.core.wall_time());
+        let written = state.log.append_catching_up(records, committed, self.core.wall_time());
         drop(write);
         match written {
             Ok(_) => {

@@ -339,7 +339,7 @@ impl Partition {
         let now = self.core.wall_time();
         let write = self.directory().disk.begin_write(self.core.now());
         for chunk in chunks {
-            state.log.append_as_follower(chunk, now)?;
+            state.log.append_catching_up(chunk, high_watermark, now)?;
         }
         drop(write);
         state.log.on_high_watermark_updated(high_watermark);

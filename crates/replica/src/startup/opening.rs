@@ -74,9 +74,9 @@ impl Opening<'_> {
     /// results are in the order of `found`, except that corrupt replicas may come earlier.
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
         let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
-        let open = || parallel_map(&groups, threads, |group| self.open_group(group));
         let bytes = Footprint { topics: 0, partitions: found.len(), replicas: found.len() }.bytes() as usize;
-        self.core.config.producer_budget.while_opening(found.len(), bytes, open).into_iter().flatten().collect()
+        self.core.config.producer_budget.reduce_borrowable(bytes);
+        parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
     }
 
     /// Opens the future replicas in this log directory. Unusable ones are removed, because a move
@@ -158,9 +158,7 @@ impl Opening<'_> {
             now: found.opened_at,
         };
         let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
-        let (mut log, recovery) = opening.open_for_repair(&report, &found.quarantine)?;
-        // The producers of a whole group of logs may not fit in memory.
-        log.set_producer_budget(Arc::clone(&self.core.config.producer_budget));
+        let (log, recovery) = opening.open_for_repair(&report, &found.quarantine)?;
         if recovery.truncated_bytes > 0 {
             tracing::warn!(
                 partition = %found.name,

@@ -348,8 +348,7 @@ fn corruption_without_id(
         return Ok(None);
     }
     let fs = Arc::clone(files.file_system());
-    // The broker's limit is not known here, and must not evict producers.
-    let config = LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() };
+    let config = LogConfig::default();
     let recovery_point = recovery_point.copied().unwrap_or(LogOpening::NO_RECOVERY_POINT);
     match Log::open(fs, replica.path.clone(), TopicId::ZERO, config, false, recovery_point, WallTime(0)) {
         Err(LogError::Storage(error)) if !error.is_unreadable() => Err(error.into()),

@@ -29,18 +29,20 @@ fn producers_that_are_idle_for_long_are_forgotten() {
 
 /// Tests `producer.ids.max.bytes`.
 #[test]
-fn an_idle_log_gives_up_new_producers_when_their_budget_is_full() {
+fn an_idle_log_gives_up_its_oldest_producers_when_the_budget_shrinks() {
     static BUDGET: LazyLock<Arc<ProducerBudget>> = LazyLock::new(Arc::default);
     let cluster = Cluster::configured(1, 1, |config| config.producer_budget = Arc::clone(&BUDGET));
     let append = |producer, sequence| {
         let batch = idempotent_batch(producer, sequence, "value");
         cluster.manager(1).append(AT, batch, Acks::Leader, AppendOrigin::Client).unwrap()
     };
-    for (producer, sequence) in [(500, 0), (500, 1)].into_iter().chain((1..100).map(|producer| (producer, 0))) {
-        append(producer, sequence);
+    for producer in 0..=100 {
+        append(producer, 0);
     }
     assert_eq!(BUDGET.memory.used(), 100 * PRODUCER_BYTES);
     BUDGET.memory.set_limit(40 * PRODUCER_BYTES);
-    await_condition("producers are evicted", || !BUDGET.is_nearly_full());
-    assert!(append(500, 1).duplicate);
+    await_condition("producers are evicted", || BUDGET.evicted.get() == 60);
+    assert!(BUDGET.may_miss_retries());
+    assert!(append(60, 0).duplicate);
+    assert!(!append(59, 0).duplicate);
 }

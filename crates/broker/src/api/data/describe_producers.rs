@@ -23,7 +23,7 @@ pub async fn handle(
     _version: i16,
 ) -> Result<DescribeProducersResponse, CloseReason> {
     // Remove duplicate partitions to bound the response size. A partition takes only four bytes in the request, but can
-    // add 10,000 producers to the response.
+    // add thousands of producers to the response.
     let mut seen: BTreeMap<Str, BTreeSet<i32>> = BTreeMap::new();
     let topics = request.topics.into_iter().map(|topic| {
         let seen = seen.entry(topic.name.clone()).or_default();

@@ -1,232 +1,234 @@
-//! Random floods of short-lived producers on two brokers that share no budget. The model is what long-lived producers
-//! may expect: a retry gets its original offset, and the next batch is accepted, on either broker and after restarts.
+//! Eviction from logs that share a budget. The model is a list of all producers in the order of their last writes, of
+//! which a broker has to know as many of the last as fit into its memory.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use proptest::prelude::*;
-use raftsman_log::{ESTABLISHED_PRODUCER_BYTES, LogConfig, PRODUCER_BYTES, ProducerBudget};
-use raftsman_types::{LeaderEpoch, Offset, WallTime};
+use bytes::Bytes;
+use raftsman_log::sim::MemoryFs;
+use raftsman_log::{AppendInfo, Log, LogConfig, PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS};
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
-use super::rig::{NOW, Rig, producer_batch};
+use super::producers::transactional_batch;
+use super::rig::{DIRECTORY, Rig, TOPIC_ID, batch, marker};
 
-const PARTITIONS: usize = 3;
-const CAPACITY: usize = 96;
-/// Writes one batch to each partition before all other producers, and then stays quiet.
-const QUIET: i64 = 0;
-/// The ids of busy producers are above those of the floods, so that only their second batch protects them.
-const BUSY: i64 = 1_000_000;
-/// The number of busy producers that fit into the budget, and a number that fits only with borrowed memory.
-const FEW: usize = 12;
-const MANY: usize = 50;
+const PARTITIONS: usize = 4;
+/// The producers that fit without borrowed memory.
+const BUDGET: usize = 24;
+const SNAPSHOT_ENTRY_BYTES: usize = 46;
+const HOUR: i64 = 3_600_000;
+const START: i64 = 1_000 * HOUR;
 
-#[derive(Debug, Clone)]
-enum Step {
-    Write { partition: usize, producer: i64 },
-    Flood { partition: usize, producers: usize },
-    Housekeeping { broker: usize },
-    Restart { broker: usize, is_clean: bool },
-    Failover,
-}
-
-fn step(busy: usize) -> impl Strategy<Value = Step> {
-    let producers = BUSY..BUSY + busy as i64;
-    prop_oneof![
-        6 => (0..PARTITIONS, producers).prop_map(|(partition, producer)| Step::Write { partition, producer }),
-        3 => (0..PARTITIONS, 1..120usize).prop_map(|(partition, producers)| Step::Flood { partition, producers }),
-        1 => (0..2usize).prop_map(|broker| Step::Housekeeping { broker }),
-        1 => (0..2usize, any::<bool>()).prop_map(|(broker, is_clean)| Step::Restart { broker, is_clean }),
-        1 => Just(Step::Failover),
-    ]
+fn stamped(producer: i64, sequence: i32, timestamp: i64) -> Bytes {
+    let mut builder = BatchBuilder::new(Compression::None).producer(ProducerId(producer), ProducerEpoch(0), sequence);
+    builder.append(timestamp, None, Some(b"x"), &[]).build(0, LeaderEpoch::NONE)
 }
 
 struct Broker {
     budget: Arc<ProducerBudget>,
-    logs: [Rig; PARTITIONS],
+    config: LogConfig,
+    disks: Vec<MemoryFs>,
+    logs: Vec<Log>,
 }
 
 impl Broker {
-    fn new() -> Broker {
-        let logs = [(); PARTITIONS].map(|()| Rig::new(LogConfig { max_producer_ids: 80, ..LogConfig::default() }));
-        let mut broker = Broker { budget: Arc::default(), logs };
-        broker.budget.memory.set_limit(CAPACITY * PRODUCER_BYTES);
-        broker.restart(true);
-        broker
+    fn new(producers: usize, segment_bytes: u64) -> Broker {
+        let budget = Arc::<ProducerBudget>::default();
+        budget.memory.set_limit(producers * PRODUCER_BYTES);
+        let producer_budget = Some(Arc::clone(&budget));
+        let config = LogConfig { producer_budget, segment_bytes, segment_ms: i64::MAX, ..LogConfig::default() };
+        let (disks, logs) = (0..PARTITIONS).map(|_| Rig::new(config.clone())).map(|rig| (rig.fs, rig.log)).unzip();
+        Broker { budget, config, disks, logs }
     }
 
-    fn restart(&mut self, is_clean: bool) {
-        for rig in &mut self.logs {
-            if is_clean {
-                rig.restart();
-            } else {
-                rig.fs.kill();
-                rig.open_again(false, 0);
-            }
+    fn append(&mut self, partition: usize, batch: Bytes, now: i64) -> AppendInfo {
+        self.disks[partition].set_now(WallTime(now));
+        self.logs[partition].append_as_leader(batch, LeaderEpoch(0), WallTime(now)).expect("appended")
+    }
+
+    fn restart(&mut self, is_clean: bool, now: i64) {
+        if is_clean {
+            self.logs.iter_mut().for_each(|log| log.close(WallTime(now)).expect("closed"));
         }
+        let recovery_points: Vec<Offset> = self.logs.drain(..).map(|log| log.recovery_point()).collect();
         assert_eq!(self.budget.memory.used(), 0, "closed logs release their memory");
-        let grant = |rig: &mut Rig| rig.log.set_producer_budget(Arc::clone(&self.budget));
-        self.budget.while_opening(PARTITIONS, 0, || self.logs.iter_mut().for_each(grant));
-    }
-
-    fn housekeeping(&mut self) {
-        let limits = self.budget.fair_limits(&self.logs.each_ref().map(|rig| rig.log.evictable_producers()));
-        self.logs.iter_mut().for_each(|rig| rig.log.evict_producers(limits));
-        assert!(!self.budget.is_nearly_full());
+        for (disk, recovery_point) in self.disks.iter().zip(recovery_points) {
+            let (fs, config) = (Arc::new(disk.clone()), self.config.clone());
+            let opened = Log::open(fs, DIRECTORY.into(), TOPIC_ID, config, is_clean, recovery_point, WallTime(now));
+            self.logs.push(opened.expect("opened").0);
+            self.check_memory();
+        }
     }
 
     fn check_memory(&self) {
-        let producers: usize = self.logs.iter().map(|rig| rig.log.producer_count()).sum();
+        let producers: usize = self.logs.iter().map(|log| log.producer_count().saturating_sub(1)).sum();
         assert_eq!(self.budget.memory.used(), producers * PRODUCER_BYTES);
-        let borrowers = self.budget.borrowed_bytes() / ESTABLISHED_PRODUCER_BYTES;
-        assert!(producers <= 2 * CAPACITY + borrowers, "{producers} producers");
+        assert!(self.budget.memory.used() <= self.budget.capacity_bytes(), "{producers} producers");
+    }
+
+    fn known(&self, partition: usize) -> Vec<i64> {
+        self.logs[partition].active_producers().iter().map(|producer| producer.id.0).collect()
     }
 }
 
-fn write([leader, follower]: &mut [Broker; 2], partition: usize, producer: i64, sequence: i32) -> (i32, Offset) {
-    let appended = leader.logs[partition].append(producer_batch(producer, 0, sequence, 1), 0);
-    assert_eq!(appended.duplicate_of, None);
-    follower.logs[partition].log.append_as_follower(appended.bytes, NOW).expect("replicated");
-    (sequence, appended.first_offset)
+#[derive(Debug, Clone, Copy)]
+struct Write {
+    partition: usize,
+    producer: i64,
+    sequence: i32,
+    offset: Offset,
 }
 
-fn run(borrowable_producers: usize, steps: Vec<Step>) {
-    let mut brokers = [Broker::new(), Broker::new()];
-    for broker in &brokers {
-        broker.budget.set_borrowable(borrowable_producers * ESTABLISHED_PRODUCER_BYTES);
+struct Model {
+    random: StdRng,
+    /// The leader and its follower.
+    brokers: [Broker; 2],
+    /// The last write of each producer that the brokers have to know, oldest first.
+    expected: Vec<Write>,
+    borrowable: usize,
+    now: i64,
+}
+
+impl Model {
+    fn write(&mut self, partition: usize, producer: i64, sequence: i32) {
+        self.now += self.random.random_range(1..2_000);
+        let timestamp = [self.now, 0, self.now + 100 * HOUR][self.random.random_range(0..3)];
+        let [leader, follower] = &mut self.brokers;
+        let appended = leader.append(partition, stamped(producer, sequence, timestamp), self.now);
+        let offset = appended.first_offset;
+        follower.logs[partition].append_catching_up(appended.bytes, offset, WallTime(self.now)).expect("replicated");
+        self.expected.push(Write { partition, producer, sequence, offset });
     }
-    let mut last_batches: BTreeMap<(usize, i64), (i32, Offset)> = BTreeMap::new();
-    let mut short_lived = QUIET + 1..;
-    for partition in 0..PARTITIONS {
-        last_batches.insert((partition, QUIET), write(&mut brokers, partition, QUIET, 0));
-    }
-    for step in steps {
-        match step {
-            Step::Write { partition, producer } => {
-                let last = last_batches.entry((partition, producer));
-                let last = last.or_insert_with(|| write(&mut brokers, partition, producer, 0));
-                *last = write(&mut brokers, partition, producer, last.0 + 1);
-            }
-            Step::Flood { partition, producers } => {
-                for producer in short_lived.by_ref().take(producers) {
-                    write(&mut brokers, partition, producer, 0);
-                    let retry = brokers[0].logs[partition].append(producer_batch(producer, 0, 0, 1), 0);
-                    assert!(retry.duplicate_of.is_some(), "the newest producer is kept");
+
+    fn step(&mut self) {
+        let partition = self.random.random_range(0..PARTITIONS);
+        let broker = &mut self.brokers[self.random.random_range(0..2)];
+        match self.random.random_range(0..10) {
+            0..3 => {
+                for _ in 0..self.random.random_range(1..30) {
+                    let producer = self.random.random_range(0..i64::MAX);
+                    self.write(partition, producer, 0);
                 }
             }
-            Step::Housekeeping { broker } => brokers[broker].housekeeping(),
-            Step::Restart { broker, is_clean } => brokers[broker].restart(is_clean),
-            Step::Failover => brokers.swap(0, 1),
-        }
-        brokers.iter().for_each(Broker::check_memory);
-        for (&(partition, producer), &(sequence, offset)) in &last_batches {
-            let retry = brokers[0].logs[partition].append(producer_batch(producer, 0, sequence, 1), 0);
-            assert_eq!(retry.duplicate_of, Some((offset, offset)), "producer {producer} in partition {partition}");
-        }
-    }
-}
-
-#[test]
-fn evictions_of_established_producers_are_reported_separately() {
-    for batches in [1, 2] {
-        let mut broker = Broker::new();
-        for producer in 0..40 {
-            for sequence in 0..batches {
-                broker.logs[0].append(producer_batch(producer, 0, sequence, 1), 0);
+            3..6 if !self.expected.is_empty() => {
+                let last = self.expected.remove(self.random.random_range(0..self.expected.len()));
+                self.write(last.partition, last.producer, last.sequence + 1);
             }
-        }
-        broker.budget.memory.set_limit(16 * PRODUCER_BYTES);
-        broker.housekeeping();
-        assert!(broker.budget.evicted.get() > 0);
-        assert_eq!(broker.budget.evicted_established.get() > 0, batches == 2);
-        assert_eq!(broker.budget.established_evicted_at().is_some(), batches == 2);
-    }
-}
-
-#[test]
-fn established_producers_return_borrowed_memory_when_it_is_needed() {
-    let mut broker = Broker::new();
-    broker.budget.set_borrowable(1_000 * ESTABLISHED_PRODUCER_BYTES);
-    for rig in &mut broker.logs {
-        for (producer, sequence) in (0..MANY as i64).flat_map(|producer| [(producer, 0), (producer, 1)]) {
-            rig.append(producer_batch(producer, 0, sequence, 1), 0);
-        }
-    }
-    assert_eq!(broker.budget.used_bytes(), CAPACITY / 2 * PRODUCER_BYTES);
-    assert_eq!(broker.budget.evicted.get(), 0);
-    broker.budget.set_borrowable(10 * ESTABLISHED_PRODUCER_BYTES);
-    assert!(broker.budget.is_nearly_full());
-    broker.logs[0].append(producer_batch(BUSY, 0, 0, 1), 0);
-    assert_eq!(broker.budget.evicted.get(), 0, "one log does not return the memory for all");
-    broker.housekeeping();
-    let kept = broker.logs.each_ref().map(|rig| rig.log.evictable_producers().established);
-    assert_eq!(kept, [(CAPACITY / 8 * 7 - 1 + 10) / PARTITIONS; PARTITIONS]);
-}
-
-#[test]
-fn a_log_that_exceeds_the_budget_loses_little_more_than_the_excess() {
-    let mut broker = Broker::new();
-    for (partition, producers) in [(1, 30), (2, 1), (0, 66)] {
-        for producer in 0..producers {
-            broker.logs[partition].append(producer_batch(producer, 0, 1, 1), 0);
-        }
-    }
-    assert_eq!(broker.budget.evicted.get(), 1 + 66 / 16);
-}
-
-#[test]
-fn opening_logs_take_their_memory_from_the_borrowable_memory() {
-    let budget = ProducerBudget::default();
-    budget.set_borrowable(3 << 20);
-    assert_eq!(budget.while_opening(1, 1 << 20, || budget.borrowable_bytes()), 2 << 20);
-}
-
-/// A flood adds a producer with three batches every 10 s. Long-lived producers start before it and during it. Each
-/// writes every 10 minutes, and a retry of its last batch must be recognized at any time.
-#[test]
-fn a_flood_of_producers_with_several_batches_displaces_no_producer_that_keeps_writing() {
-    const BEFORE: i64 = 40;
-    const DURING: i64 = 300;
-    let mut rig = Rig::new(LogConfig { max_producer_ids: 96, ..LogConfig::default() });
-    let mut write = |step: i64, producer: i64, sequence: i32| {
-        let (batch, now) = (producer_batch(producer, 0, sequence, 1), WallTime(NOW.0 + step * 10_000));
-        rig.log.append_as_leader(batch, LeaderEpoch(0), now).expect("appended").duplicate_of.is_some()
-    };
-    let mut sequences: BTreeMap<i64, i32> = BTreeMap::new();
-    for step in 0..600 {
-        (0..3).for_each(|sequence| assert!(!write(step, step, sequence)));
-        if step < BEFORE || step == DURING {
-            sequences.insert(step, 2);
-        }
-        for (&producer, sequence) in &mut sequences {
-            if step % 60 == 0 {
-                *sequence += 1;
-                assert!(!write(step, producer, *sequence));
+            6 => broker.restart(true, self.now),
+            7 => {
+                let diverged = broker.append(partition, batch(1, 0), self.now).first_offset;
+                broker.logs[partition].truncate_to(diverged).expect("truncated");
             }
-            // A producer that starts during the flood looks like the others until these are idle.
-            if step % 20 == 19 && (producer < BEFORE || step >= DURING + 120) {
-                assert!(write(step, producer, *sequence), "producer {producer} is forgotten in step {step}");
+            8 => self.brokers.swap(0, 1),
+            _ => {
+                self.now += self.random.random_range(0..HOUR);
+                self.borrowable = self.random.random_range(0..3) * 2 * BUDGET * PRODUCER_BYTES;
+                for broker in &self.brokers {
+                    broker.budget.set_borrowable(self.borrowable);
+                    broker.budget.enforce(WallTime(self.now));
+                }
             }
         }
     }
-}
 
-proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 24, ..ProptestConfig::default() })]
-
-    #[test]
-    fn long_lived_producers_survive_floods(steps in prop::collection::vec(step(FEW), 1..60)) {
-        run(0, steps);
+    fn check(&mut self, seed: u64) {
+        // At worst, one log has all producers, and its snapshot takes six entries for each from the free memory.
+        let with_borrowed = (BUDGET * PRODUCER_BYTES + self.borrowable) / (PRODUCER_BYTES + 6 * SNAPSHOT_ENTRY_BYTES);
+        self.expected.drain(..self.expected.len().saturating_sub(with_borrowed.max(BUDGET)));
+        self.brokers.iter().for_each(Broker::check_memory);
+        for write in &self.expected {
+            let retry = self.brokers[0].append(write.partition, stamped(write.producer, write.sequence, 0), self.now);
+            assert_eq!(retry.duplicate_of, Some((write.offset, write.offset)), "seed {seed}: {write:?}");
+        }
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 4, ..ProptestConfig::default() })]
-
-    #[test]
-    #[ignore = "slow"]
-    fn more_long_lived_producers_than_the_budget_holds_survive_floods(
-        steps in prop::collection::vec(step(MANY), 200..250),
-    ) {
-        run(PARTITIONS * MANY, steps);
+#[test]
+fn the_most_recent_producers_that_fit_survive_random_floods() {
+    for seed in 0..24 {
+        let brokers = [2_000, 1 << 20].map(|segment_bytes| Broker::new(BUDGET, segment_bytes));
+        let random = StdRng::seed_from_u64(seed);
+        let mut model = Model { random, brokers, expected: Vec::new(), borrowable: 0, now: START };
+        for _ in 0..60 {
+            model.step();
+            model.check(seed);
+        }
+        assert!(model.brokers[0].budget.evicted.get() > 0, "seed {seed} never fills the memory");
     }
+}
+
+/// A busy log has had a new producer every minute, and a quiet one had ten of them just now.
+#[test]
+fn a_history_that_is_replayed_or_copied_displaces_no_recent_producer() {
+    const HISTORY: i64 = 600;
+    let now = START + HISTORY * 60_000;
+    for skew in [0, -100 * HOUR, 100 * HOUR] {
+        let [mut crashed, mut lagging] = [(); 2].map(|()| Broker::new(120, 1 << 20));
+        let history = (0..HISTORY).map(|id| (id, START + (id + 1) * 60_000));
+        let history: Vec<_> = history.map(|(id, at)| crashed.append(1, stamped(id, 0, at + skew), at).bytes).collect();
+        for (broker, id) in (0..10).flat_map(|id| [(0, id), (1, id)]) {
+            [&mut crashed, &mut lagging][broker].append(0, stamped(id, 0, now + skew), now - 1_000);
+        }
+        crashed.restart(false, now);
+        for batch in history {
+            lagging.logs[1].append_catching_up(batch, HISTORY, WallTime(now)).expect("replicated");
+        }
+        for broker in [crashed, lagging] {
+            assert_eq!(broker.known(0), Vec::from_iter(0..10), "{skew}");
+            assert_eq!(broker.known(1), Vec::from_iter(HISTORY - 112..HISTORY), "{skew}");
+            assert!(!broker.budget.may_miss_retries(), "{skew}");
+        }
+    }
+}
+
+#[test]
+fn an_eviction_is_reported_only_while_its_producer_could_retry() {
+    let mut broker = Broker::new(0, 1 << 20);
+    let budget = Arc::clone(&broker.budget);
+    let report = || (budget.evicted.get(), budget.evicted_early.get(), budget.may_miss_retries());
+    broker.append(0, transactional_batch(1, 0), START);
+    broker.append(0, marker(1, 0, true), START);
+    broker.append(0, stamped(2, 0, START + HOUR), START);
+    assert_eq!(report(), (1, 0, false), "the transaction has ended");
+    let later = START + RETRY_WINDOW_MS;
+    broker.append(0, stamped(3, 0, 0), later);
+    assert_eq!(report(), (2, 0, false), "the producer was idle");
+    broker.append(0, stamped(4, 0, 0), later + RETRY_WINDOW_MS - 1);
+    assert_eq!(report(), (3, 1, true));
+    budget.enforce(WallTime(later + RETRY_WINDOW_MS));
+    assert_eq!(report(), (3, 1, false));
+}
+
+#[test]
+fn one_log_can_borrow_all_free_memory_except_that_for_its_snapshot() {
+    const FITTING: usize = 12_000;
+    let mut broker = Broker::new(0, 1 << 20);
+    broker.budget.set_borrowable(FITTING * (PRODUCER_BYTES + 2 * SNAPSHOT_ENTRY_BYTES));
+    for id in 0..FITTING as i64 + 10 {
+        broker.append(0, stamped(id, 0, START), START);
+    }
+    assert_eq!(broker.known(0), Vec::from_iter(10..FITTING as i64 + 10));
+    broker.budget.reduce_borrowable(usize::MAX);
+    broker.append(1, stamped(0, 0, START), START);
+    assert_eq!(broker.budget.evicted.get(), 12, "one append does not return the memory for all");
+    broker.budget.enforce(WallTime(START));
+    broker.check_memory();
+}
+
+#[test]
+fn logs_evict_from_each_other_concurrently() {
+    let mut broker = Broker::new(BUDGET, 20_000);
+    std::thread::scope(|scope| {
+        for log in &mut broker.logs {
+            scope.spawn(|| {
+                for id in 0..1_000 {
+                    let mut append = || log.append_as_leader(stamped(id, 0, 0), LeaderEpoch(0), WallTime(START + id));
+                    assert_eq!([(); 2].map(|()| append().expect("appended").duplicate_of), [None, Some((id, id))]);
+                }
+            });
+        }
+    });
+    broker.check_memory();
 }

@@ -1,6 +1,6 @@
 //! Tests of idempotent producers: duplicates, sequence gaps, epochs, and producer state after a restart.
 
-use raftsman_log::{AppendError, LogConfig};
+use raftsman_log::{AppendError, LogConfig, PRODUCER_BYTES, ProducerBudget};
 use raftsman_records::end_transaction_marker;
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
 
@@ -187,52 +187,31 @@ fn idle_producers_expire_but_not_within_a_transaction() {
     assert_eq!(rig.log.producer_count(), 0);
 }
 
-#[test]
-fn many_producers_stay_within_the_limit() {
-    let config = LogConfig { max_producer_ids: 32, ..LogConfig::default() };
-    let mut rig = Rig::new(config);
-    for id in 0..200 {
-        let at = WallTime(NOW.0 + id);
-        rig.log.append_as_leader(producer_batch(id, 0, 0, 1), LeaderEpoch(0), at).expect("appended");
-        assert!(rig.log.producer_count() <= 32);
-    }
-    // The newest producers are remembered.
-    assert!(rig.append(producer_batch(199, 0, 0, 1), 0).duplicate_of.is_some());
+/// A log with its own budget, which has room for `producers` besides the current one.
+fn limited(producers: usize) -> Rig {
+    let budget = ProducerBudget::default();
+    budget.memory.set_limit(producers * PRODUCER_BYTES);
+    Rig::new(LogConfig { producer_budget: Some(budget.into()), ..small_segments() })
 }
 
 fn known(rig: &Rig) -> Vec<i64> {
     rig.log.active_producers().iter().map(|producer| producer.id.0).collect()
 }
 
-/// A log with too many producers must evict them in the order of their last writes. The test rules out other orders:
-/// the newest producers have the lowest ids, and all timestamps are equal. Every third producer has written only a
-/// transaction marker.
 #[test]
-fn restarts_and_followers_forget_the_same_producers_as_the_leader() {
-    let config = LogConfig { max_producer_ids: 15, ..small_segments() };
-    let [mut leader, mut follower, mut killed, mut stopped] = [(); 4].map(|()| Rig::new(config.clone()));
-    for id in (0..60).rev() {
-        let batch = if id % 3 == 0 { marker(id, 1, true) } else { producer_batch(id, 0, 0, 1) };
-        let stored = leader.append(batch, 0).bytes;
-        for rig in [&mut follower, &mut killed, &mut stopped] {
-            rig.log.append_as_follower(stored.clone(), WallTime(NOW.0 + id)).expect("copied");
-        }
-        killed.fs.kill();
-        killed.open_again(false, 0);
-        stopped.restart();
-        let newest: Vec<i64> = (id..60).take(15).collect();
-        assert_eq!([&leader, &follower, &killed, &stopped].map(known), [(); 4].map(|()| newest.clone()));
-    }
-}
-
-#[test]
-fn open_transactions_do_not_displace_other_producers() {
-    let mut rig = Rig::new(LogConfig { max_producer_ids: 4, ..LogConfig::default() });
+fn open_transactions_and_the_last_producer_are_never_evicted() {
+    let mut rig = limited(4);
     for id in 0..8 {
         rig.append(transactional_batch(id, 0), 0);
     }
     rig.append(producer_batch(9, 0, 0, 1), 0);
     assert_eq!(rig.append(producer_batch(9, 0, 0, 1), 0).duplicate_of, Some((8, 8)));
+    rig.append(marker(3, 0, true), 0);
+    rig.append(producer_batch(10, 0, 0, 1), 0);
+    assert_eq!(known(&rig), [0, 1, 2, 4, 5, 6, 7, 10]);
+    assert!(rig.log.may_have_ended(ProducerId(3), 9, true), "a delayed batch must not reopen the transaction");
+    rig.restart();
+    assert_eq!(known(&rig), [0, 1, 2, 4, 5, 6, 7, 10]);
 }
 
 #[test]

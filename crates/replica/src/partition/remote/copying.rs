@@ -325,9 +325,8 @@ impl Leader for CopyingLeader {
             state.log.defer_writes(false);
             // Batches are appended one at a time, because the log rolls segments only between appends.
             for batch in split_batches(batches, false) {
-                let appended =
-                    state.log.append_as_follower(batch.map_err(local)?.into_bytes(), partition.core.wall_time());
-                appended.map_err(local)?;
+                let batch = batch.map_err(local)?.into_bytes();
+                state.log.append_catching_up(batch, Offset::MAX, partition.core.wall_time()).map_err(local)?;
             }
             Ok(())
         })

@@ -38,7 +38,7 @@ settings! {
     LOG_INITIAL_TASK_DELAY_MS: i64 = "log.initial.task.delay.ms", long(0), "30000", AtStart, Idle WhereSet;
         "Delay between startup and the first log maintenance tasks; for tests."
     PRODUCER_IDS_MAX_BYTES: i64 = "producer.ids.max.bytes", LONG, "-1", Running, Live WhereSet;
-        "Memory for the producer IDs of all partitions of a broker. Beyond it, short-lived producers are evicted first. \
+        "Memory for the producer IDs of all partitions of a broker. The least recently active ones are evicted first. \
          -1 derives it from the memory limit."
     PRODUCER_ID_EXPIRATION_MS: i32 = "producer.id.expiration.ms", int(1), "86400000", Running, Live;
         "Idle time after which a partition expires a producer ID."
