@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::MetadataRecord;
+use raftsman_metadata::{Durability, MetadataRecord};
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic};
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use super::tests::{Bench, create_all, create_on, register};
 use super::*;
@@ -223,4 +223,34 @@ fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
         (Severity::Info, "broker 2 is unfenced. Led again: alone-0"),
     ];
     assert_eq!(lines(&mut bench), expected.map(|(severity, text)| (severity, text.to_owned())));
+}
+
+#[test]
+fn the_log_reports_no_loss_for_a_replica_that_was_never_created_unless_it_acknowledged_before_flushing() {
+    for (durability, election) in [
+        (Durability::Flushed, "Leader with a new, empty log"),
+        (Durability::Written, "Leader that may lack acknowledged records"),
+    ] {
+        let mut bench = cluster(1);
+        bench.ask(create_on(&bench, "alone", &[2]));
+        bench.commit_all();
+        bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(2) }));
+        let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
+        bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::ConnectionRefused }));
+        bench.commit_all();
+        let Request::RegisterBroker(mut again) = register(2) else { panic!("no registration") };
+        again.incarnation.0.0[0] += 1;
+        again.log_durability = durability;
+        bench.ask(Request::RegisterBroker(again.clone()));
+        bench.commit_all();
+        again.clean_shutdown_epoch = bench.log.broker_epoch(BrokerId(2)).unwrap();
+        again.missing = vec![TopicIdPartition { topic_id: bench.log.topic_by_name("alone").unwrap().id, partition: 0 }];
+        bench.ask(Request::RegisterBroker(again));
+        bench.commit_all();
+        bench.unfence(2);
+        let [.., (severity, restart), (_, unfenced)] = &lines(&mut bench)[..] else { panic!("too few lines") };
+        assert!(restart.starts_with("broker 2 has restarted, and has yet to create or verify 1 of"), "{restart}");
+        assert_eq!(*severity == Severity::Info, durability == Durability::Flushed, "{restart}");
+        assert_eq!(*unfenced, format!("broker 2 is unfenced. {election}: alone-0"));
+    }
 }

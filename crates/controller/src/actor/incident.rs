@@ -1,15 +1,19 @@
 //! The active controller's server log messages. Each incident, such as a fenced broker, gets one line with its cause
 //! and the affected partitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, Demotion, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
-use raftsman_types::{BrokerId, MonotonicTime, listed_of};
+use raftsman_metadata::{
+    BrokerState, Demotion, Durability, MetadataImage, MetadataRecord, PartitionChange, RecoveryState,
+};
+use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of};
 
 use super::pipeline::{Internal, Origin};
-use crate::decide::{BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBroker, Request, stale_directories};
+use crate::decide::{
+    BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBroker, ReportedLog, Request, stale_directories,
+};
 use crate::heartbeat::Expiry;
 
 /// The maximum number of partition names in each list of a log line.
@@ -38,6 +42,8 @@ pub(super) struct Incidents {
     /// controlled shutdown, or `None` for a leader rebalance.
     steps: BTreeMap<Option<BrokerId>, Changes>,
     last_rejection: Option<(MonotonicTime, String)>,
+    /// Leaderless partitions whose last leader never created its replica, and therefore acknowledged no record.
+    never_created: BTreeSet<TopicIdPartition>,
 }
 
 impl Incidents {
@@ -60,6 +66,9 @@ impl Incidents {
         reports: &dyn BrokerReports,
         outcome: &Outcome,
     ) -> Option<Incident> {
+        if let Request::RegisterBroker(registration) = request {
+            self.note_never_created(registration, image);
+        }
         let key = match request {
             // These requests are not logged here. Partition leaders log their own ISR changes, and the balancer keeps
             // statistics of its moves.
@@ -73,7 +82,7 @@ impl Incidents {
         let mut changes = key.and_then(|key| self.steps.remove(&key)).unwrap_or_default();
         for record in outcome.records() {
             if let MetadataRecord::ChangePartition(change) = record {
-                changes.add(image, change);
+                changes.add(image, change, self.is_unused(image, reports, change));
             }
         }
         if let Some(key) = key.filter(|_| outcome.is_step_of(request)) {
@@ -84,6 +93,26 @@ impl Incidents {
         let is_harmful = changes.leaderless.count + changes.stranded.count + changes.unclean.count > 0;
         let severity = if is_harmful { Severity::Warning } else { severity };
         Some(Incident { severity, text: format!("{cause}{changes}") })
+    }
+
+    fn note_never_created(&mut self, request: &RegisterBroker, image: &MetadataImage) {
+        self.never_created.retain(|at| image.partition(*at).is_some_and(|state| state.leader.is_none()));
+        self.never_created.extend(request.missing.iter().filter(|at| {
+            image.partition(**at).is_some_and(|state| {
+                state.last_known_leader == Some(request.broker) && state.durability == Durability::Flushed
+            })
+        }));
+    }
+
+    /// Returns whether the changed partition has never had records. Forgets the partition once it has a leader.
+    fn is_unused(&mut self, image: &MetadataImage, reports: &dyn BrokerReports, change: &PartitionChange) -> bool {
+        let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
+        let is_never_created = match change.leader {
+            Some(_) => self.never_created.remove(&at),
+            None => self.never_created.contains(&at),
+        };
+        let has_records = |id: &BrokerId| matches!(reports.log(at, *id), ReportedLog::Known(log) if log.end > 0);
+        is_never_created && image.partition(at).is_some_and(|state| !state.replicas.iter().any(has_records))
     }
 }
 
@@ -171,8 +200,13 @@ fn describe_restart(
         (Severity::Warning, format!("broker {id} has restarted with {cause}: its replicas are not eligible to lead"))
     } else if has_new_disk {
         (Severity::Warning, format!("broker {id} has restarted with a missing or replaced log directory"))
-    } else if lacking > 0 {
+    } else if !request.corrupt.is_empty() {
         (Severity::Warning, format!("broker {id} has restarted, and {lacking} of its replicas are corrupt or missing"))
+    } else if lacking > 0 {
+        (
+            Severity::Info,
+            format!("broker {id} has restarted, and has yet to create or verify {lacking} of its replicas"),
+        )
     } else if request.incarnation == before.incarnation
         && before.offline_directories.iter().any(|directory| request.directories.contains(directory))
     {
@@ -215,6 +249,8 @@ struct Changes {
     new_leader: Partitions,
     led_again: Partitions,
     unclean: Partitions,
+    /// Partitions whose creation a power failure has interrupted.
+    empty: Partitions,
     leaderless: Partitions,
     /// Partitions that were already leaderless and have now lost their last eligible leader replica.
     stranded: Partitions,
@@ -222,11 +258,13 @@ struct Changes {
 }
 
 impl Changes {
-    fn add(&mut self, image: &MetadataImage, change: &PartitionChange) {
+    fn add(&mut self, image: &MetadataImage, change: &PartitionChange, is_unused: bool) {
         let Some(topic) = image.topic(change.topic_id) else { return };
         let Some(before) = topic.partition(change.partition) else { return };
         let leadership = match change.leader {
             Some(None) => Some(&mut self.leaderless),
+            Some(Some(_)) if is_unused => Some(&mut self.empty),
+            None if is_unused => None,
             Some(Some(_)) if change.recovery_state == Some(RecoveryState::Recovering) => Some(&mut self.unclean),
             Some(_) if before.leader.is_none() => Some(&mut self.led_again),
             Some(_) => Some(&mut self.new_leader),
@@ -244,7 +282,7 @@ impl Changes {
     }
 
     fn has_leader_changes(&self) -> bool {
-        self.new_leader.count + self.led_again.count + self.unclean.count + self.leaderless.count > 0
+        self.new_leader.count + self.led_again.count + self.unclean.count + self.empty.count + self.leaderless.count > 0
     }
 }
 
@@ -254,6 +292,7 @@ impl fmt::Display for Changes {
             ("No leader", &self.leaderless),
             ("No leader, and no replica known to have all records", &self.stranded),
             ("Leader that may lack acknowledged records", &self.unclean),
+            ("Leader with a new, empty log", &self.empty),
             ("New leader", &self.new_leader),
             ("Led again", &self.led_again),
             ("Smaller ISR", &self.shrunk),
