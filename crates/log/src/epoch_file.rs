@@ -56,7 +56,7 @@ impl EpochFile {
         match parsed {
             Ok(cache) => Ok(Some(cache)),
             Err(error) => {
-                tracing::warn!(%error, "rebuilding the leader epochs from the log");
+                tracing::debug!(%error, "ignoring the stored leader epochs");
                 Ok(None)
             }
         }

@@ -13,6 +13,7 @@
 //! - Data from disk is checked before it is returned: CRC, offset and leader epoch of each batch.
 //! - A failed write or sync is final. The log returns the same error to every later call, because
 //!   only recovery, when the log is opened again, can tell what is on disk.
+//! - Recovery reads through the page cache, so it writes what may be unsynced again (see `log::rewriting`).
 //! - An idle log holds no open file and almost no memory, once its batches are too old for zero-copy reads.
 //!
 //! # Rules for changes
@@ -50,6 +51,8 @@
 //! stays until the replica is replicated again.
 //!
 //! # Recovery from inconsistent files
+//!
+//! `verdict::judge` decides whether a replica's files are intact, are rebuilt, need a repair or are stale.
 //!
 //! - If two batches conflict, the corrupt batch is the one that follows an offset gap, or the one whose leader epoch
 //!   the log never had.
@@ -102,6 +105,7 @@ pub mod sim;
 mod state_file;
 mod storage;
 mod tail_cache;
+mod verdict;
 
 pub use cold_read::ColdRead;
 pub use compaction::{

@@ -143,7 +143,7 @@ impl OffsetFile {
             };
         }
         if skipped > 0 {
-            tracing::warn!(file = %self.change_log().display(), skipped, "ignoring checkpoint changes that are incomplete, outdated or corrupt");
+            tracing::info!(file = %self.change_log().display(), skipped, "ignoring checkpoint changes that are incomplete or outdated");
         }
     }
 

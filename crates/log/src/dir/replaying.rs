@@ -5,8 +5,10 @@ use raftsman_types::{TopicIdPartition, TopicPartition};
 
 use super::syncing::in_parallel;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
-use crate::error::StorageError;
+use crate::error::{IoContext, StorageError};
 use crate::journal::JournalContent;
+use crate::log::segments_among;
+use crate::verdict::{Evidence, Verdict, judge};
 
 /// The result of replaying a journal.
 #[derive(Debug, Default)]
@@ -27,18 +29,14 @@ impl LogDirectory {
     /// Fails on an I/O error or a corrupt frame, and then keeps the journal.
     pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
-        if let Some(content) = JournalContent::read(&*self.fs, &self.path, self.has_clean_shutdown()?)? {
+        let is_clean = self.has_clean_shutdown()?;
+        if let Some((mut content, files)) = JournalContent::read(&*self.fs, &self.path, is_clean)? {
             let with_id = found.iter().filter_map(|replica| {
                 Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
             });
             let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
-            let mut defect = content.defect.map(str::to_owned);
-            for (at, replica) in &replicas {
-                if defect.is_none() && content.has_lost_bytes(&*self.fs, *at, &replica.path)? {
-                    defect = Some(format!("a segment in {} is missing or truncated", replica.path.display()));
-                }
-            }
-            if let Some(defect) = defect {
+            let evidence = Evidence { is_clean, journal: Some(files), ..Evidence::default() };
+            if let Some(defect) = self.find_defect(&mut content, evidence, &replicas)? {
                 self.mark_stale()?;
                 tracing::error!(
                     directory = %self.path.display(),
@@ -72,6 +70,28 @@ impl LogDirectory {
         }
         self.journal.remove()?;
         Ok(replayed)
+    }
+
+    /// Judges the journal alone, and then with each replica that has entries. Returns why the directory is stale, if it
+    /// is. A defect of the journal itself also restricts the replay.
+    fn find_defect(
+        &self,
+        content: &mut JournalContent,
+        mut evidence: Evidence,
+        replicas: &[(TopicIdPartition, &PartitionDirectory)],
+    ) -> Result<Option<String>, StorageError> {
+        if let Verdict::Stale(reason) = judge(&evidence, None) {
+            content.defect = Some(reason);
+            return Ok(Some(reason.to_owned()));
+        }
+        for (at, replica) in replicas {
+            evidence.segments = segments_among(&self.fs.list(&replica.path).context("list", &replica.path)?);
+            evidence.journalled = content.ranges_of(*at);
+            if let Verdict::Stale(reason) = judge(&evidence, None) {
+                return Ok(Some(format!("{reason} in {}", replica.path.display())));
+            }
+        }
+        Ok(None)
     }
 
     /// Handles the partitions that have journal entries but no replica in this log directory (`unmatched`). If the

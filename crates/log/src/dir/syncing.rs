@@ -13,7 +13,9 @@ use crate::flush::FlushTicket;
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
-    /// Syncs the whole volume, which makes all writes to the directory durable, including those of earlier processes.
+    /// Syncs the whole volume, which makes all writes to the directory durable, including those of earlier processes,
+    /// unless their write-back has already failed.
+    ///
     /// Returns false if volume syncs are unsupported or have ever failed; each log must then sync its own files.
     ///
     /// One failure disables volume syncs until the broker restarts. Linux reports a failed write-back only once per

@@ -10,9 +10,9 @@ const NAME_PREFIX: &str = "raftsman-journal-";
 /// The sequence number and random salt in a journal file's name. The number orders the two files. A frame is valid only
 /// if it has the file's salt, so renaming the file for reuse atomically invalidates all old frames.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Generation {
-    pub(super) number: u64,
-    pub(super) salt: u64,
+pub(crate) struct Generation {
+    pub(crate) number: u64,
+    pub(crate) salt: u64,
 }
 
 impl Generation {

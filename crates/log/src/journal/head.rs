@@ -12,7 +12,7 @@ const PREFIX: &str = "raftsman-head-";
 const CLOSED: &str = "closed";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Head {
+pub(crate) enum Head {
     Open(Generation),
     /// The segments have all entries, and the journal files are being removed.
     Closed,
@@ -40,5 +40,26 @@ impl Head {
             Head::Open(generation) => format!("{PREFIX}{generation}"),
             Head::Closed => format!("{PREFIX}{CLOSED}"),
         })
+    }
+}
+
+/// What a log directory's files say about its journal.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct JournalFiles {
+    /// Whether `meta.properties` says that the directory has a journal.
+    pub is_marked: bool,
+    /// The journal's files, the oldest first.
+    pub generations: Vec<Generation>,
+    pub heads: Vec<Head>,
+    /// Whether a file was truncated or zeroed.
+    pub has_lost_frames: bool,
+}
+
+impl JournalFiles {
+    /// Returns whether these are the two files of the journal that was last in use.
+    pub(crate) fn is_current_pair(&self) -> bool {
+        let is_pair = matches!(self.generations[..], [older, newer] if newer.number - older.number == 1);
+        // The head is renamed after the file, so it may still name the older one.
+        is_pair && self.heads.iter().all(|head| self.generations.iter().any(|file| *head == Head::Open(*file)))
     }
 }

@@ -17,6 +17,8 @@ mod head;
 mod replay;
 
 pub(crate) use deferred::{DEFERRED_NAME, replay_deferred};
+pub(crate) use generation::Generation;
+pub(crate) use head::{Head, JournalFiles};
 pub(crate) use replay::JournalContent;
 
 use std::collections::BTreeMap;
@@ -31,8 +33,6 @@ use raftsman_types::{Offset, TopicIdPartition};
 use self::file::JournalFile;
 use self::format::{BLOCK_BYTES, Entry, OVERLAP_MARKER_BYTES, encode_frame, frame_bytes};
 use self::frames::{FrameCount, Frames};
-use self::generation::Generation;
-use self::head::Head;
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::FileSystem;

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_types::{CollectMap, Offset, TopicIdPartition};
 
 use super::format::{
     BLOCK_BYTES, Entry, FILLER, count_ignored_frames, decode_file, has_lost_frames, is_torn, length_of,
 };
 use super::generation::Generation;
-use super::head::Head;
+use super::head::{Head, JournalFiles};
 use crate::atomic_file::write_renamed;
 use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, quoted, unreadable};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
@@ -75,7 +76,7 @@ impl JournalContent {
         fs: &dyn FileSystem,
         directory: &Path,
         is_clean: bool,
-    ) -> Result<Option<JournalContent>, LogError> {
+    ) -> Result<Option<(JournalContent, JournalFiles)>, LogError> {
         let generations = Generation::list(fs, directory)?;
         let is_marked = read_journal_mark(fs, directory)?.unwrap_or(!generations.is_empty());
         if !is_marked && (is_clean || generations.is_empty()) {
@@ -86,6 +87,7 @@ impl JournalContent {
         }
         let heads = Head::list(fs, directory)?;
         let mut content = JournalContent::default();
+        let mut lacks_frames = false;
         for generation in &generations {
             let path = generation.path(directory);
             let bytes = read_file(fs, &path)?;
@@ -93,11 +95,9 @@ impl JournalContent {
             entries.into_iter().for_each(|entry| content.add(entry));
             let rest = bytes.get(end..).unwrap_or_default();
             if is_torn(generation.salt, rest) {
-                warn_of_ignored_frames(&path, end, count_ignored_frames(generation.salt, &bytes.slice(end..)));
+                log_ignored_frames(&path, end, count_ignored_frames(generation.salt, &bytes.slice(end..)));
             }
-            if has_lost_frames(generation.salt, rest, !heads.is_empty()) {
-                content.defect = Some("a journal file was truncated or zeroed");
-            }
+            lacks_frames |= has_lost_frames(generation.salt, rest, !heads.is_empty());
             content.files.push(ReadFile { path, end: end as u64, is_torn: is_torn(generation.salt, rest) });
         }
         content.segments.retain(|_, segments| !segments.is_empty());
@@ -105,12 +105,7 @@ impl JournalContent {
             // A crash has interrupted the journal's removal or creation.
             return Ok(None);
         }
-        if !is_marked || is_clean {
-            content.defect = Some("the segments may have changed since the journal was written");
-        } else if !is_one_journal(&generations, &heads) {
-            content.defect = Some("a journal file is missing, or comes from an older copy of the directory");
-        }
-        Ok(Some(content))
+        Ok(Some((content, JournalFiles { is_marked, generations, heads, has_lost_frames: lacks_frames })))
     }
 
     pub(crate) fn partitions(&self) -> impl Iterator<Item = TopicIdPartition> {
@@ -219,20 +214,15 @@ impl JournalContent {
         fs.sync_directory(directory).sync_context(directory)
     }
 
-    /// Returns whether a replica lacks a segment, or the bytes of a segment, that the journal's entries continue.
-    pub(crate) fn has_lost_bytes(
-        &self,
-        fs: &dyn FileSystem,
-        at: TopicIdPartition,
-        directory: &Path,
-    ) -> Result<bool, StorageError> {
-        let lengths = segments_among(&fs.list(directory).context("list", directory)?);
-        let extend = |length: u64, run: &Run| (run.position <= length).then(|| length.max(run.end));
-        Ok(self.segments.get(&at).into_iter().flatten().any(|(base_offset, runs)| match lengths.get(base_offset) {
-            Some(length) => runs.iter().try_fold(*length, extend).is_none(),
-            // Retention may have deleted the segments before the first one.
-            None => lengths.keys().next() < Some(base_offset),
-        }))
+    /// Returns the byte ranges that the journal has of each of a partition's segments.
+    pub(crate) fn ranges_of(&self, at: TopicIdPartition) -> BTreeMap<Offset, Vec<Range<u64>>> {
+        let ranges = |runs: &[Run]| runs.iter().map(|run| run.position..run.end).collect();
+        self.segments
+            .get(&at)
+            .into_iter()
+            .flatten()
+            .map(|(base_offset, runs)| (*base_offset, ranges(runs)))
+            .collect_map()
     }
 
     /// Writes a partition's entries into the segments in its directory. Returns the number of bytes written.
@@ -286,22 +276,14 @@ pub(super) fn read_file(fs: &dyn FileSystem, path: &Path) -> Result<Bytes, Stora
     Ok(Bytes::from(bytes).slice(..read))
 }
 
-fn warn_of_ignored_frames(path: &Path, position: usize, count: usize) {
+fn log_ignored_frames(path: &Path, position: usize, count: usize) {
     if count > 0 {
-        tracing::warn!(
+        tracing::info!(
             journal = %path.display(),
-            "ignoring an invalid write at byte {position} and the {count} writes that overlapped it. After a power \
-             failure this is expected, and none of them was acknowledged. Otherwise the disk may have corrupted the \
-             write, and partitions without another replica may have lost their last records"
+            "ignoring an incomplete write at byte {position} and the {count} writes that overlapped it, as is expected \
+             after a power failure"
         );
     }
-}
-
-/// Returns whether these are the two files of the journal that was last in use.
-fn is_one_journal(files: &[Generation], heads: &[Head]) -> bool {
-    let is_pair = matches!(files, [older, newer] if newer.number - older.number == 1);
-    // The head is renamed after the file, so it may still name the older one.
-    is_pair && heads.iter().all(|head| files.iter().any(|file| *head == Head::Open(*file)))
 }
 
 /// Returns the error for a corrupt frame. Its remedy keeps the frames before that one.

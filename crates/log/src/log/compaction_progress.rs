@@ -14,7 +14,18 @@ use super::partition_files::PROGRESS_NAME;
 use crate::atomic_file::{read_rebuildable, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::compaction::gap_of;
-use crate::error::{LogError, ReadError, StorageError};
+use crate::error::{ReadError, StorageError};
+use crate::state_file::StoredState;
+use crate::storage::LogStorage;
+
+pub(super) fn read_progress(storage: &LogStorage) -> Result<StoredState<Offset>, StorageError> {
+    let path = storage.directory.join(PROGRESS_NAME);
+    let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { return Ok(StoredState::Missing) };
+    Ok(match parse_checkpoint(&path, &bytes, |words| words.first()?.parse().ok()).as_deref() {
+        Ok([offset]) => StoredState::Intact(*offset),
+        _ => StoredState::Corrupt,
+    })
+}
 
 impl Log {
     /// Returns the offset up to which the log is compacted: its entry in the directory's `cleaner-offset-checkpoint`.
@@ -31,12 +42,7 @@ impl Log {
     /// the recovery point, because the log may have been truncated and appended to after the checkpoint was written.
     pub fn restore_compacted_upto(&mut self, offset: Offset) {
         self.compacted_upto = offset.min(self.checkpointed_recovery_point);
-        if self.compacted_upto > 0 {
-            match self.read_progress() {
-                Ok(progress) => self.first_dirty = progress.min(self.compacted_upto),
-                Err(error) => tracing::warn!(%error, "the log will be compacted from its start"),
-            }
-        }
+        self.first_dirty = std::mem::take(&mut self.stored_progress).min(self.compacted_upto);
     }
 
     /// Returns whether a tombstone or transaction marker may have expired among `batches`, which were just read from
@@ -61,13 +67,6 @@ impl Log {
         let read = self.read(offset, 1, self.log_end_offset, true)?;
         let next = read.chunks.first().and_then(|chunk| BatchHeader::parse(chunk).ok());
         Ok(next.map(|header| header.base_offset).filter(|base_offset| *base_offset > offset))
-    }
-
-    fn read_progress(&self) -> Result<Offset, LogError> {
-        let path = self.storage.directory.join(PROGRESS_NAME);
-        let Some(bytes) = read_rebuildable(&*self.storage.fs, &path)? else { return Ok(0) };
-        let offsets = parse_checkpoint(&path, &bytes, |words| words.first()?.parse().ok())?;
-        Ok(offsets.first().copied().unwrap_or(0))
     }
 
     /// Records that no record below `end` is replaced by another one below `end`.

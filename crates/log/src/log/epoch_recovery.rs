@@ -4,6 +4,7 @@
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::epoch_comparison::agrees_at;
+use super::epoch_search::search_epochs;
 use super::recovery::LoadedSegments;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -12,6 +13,7 @@ use crate::storage::LogStorage;
 /// Returns the log's leader epochs. Starts from those in `leader-epoch-checkpoint` (`stored`), and corrects them with
 /// the epochs of the batches that recovery scanned. An epoch in which no batch was written appears only in the file,
 /// and is kept. If batches that recovery did not scan contradict the file, the epochs are rebuilt from all batches.
+/// A missing or torn file costs only a binary search.
 pub(super) fn restore_epochs(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -37,6 +39,7 @@ pub(super) fn restore_epochs(
             }
             epochs
         }
+        None if let Some(epochs) = search_epochs(storage, &loaded.segments, end)? => epochs,
         stored => rebuild(storage, stored, loaded)?,
     };
     epochs.truncate_from_end(end.saturating_add(1));
@@ -82,9 +85,8 @@ fn rebuild(
     }
     match stored {
         Some(stored) if !in_order || (contradictions < 2 && !file_is_wrong) => Ok(stored),
-        // Do not warn: the file is expected to be missing for a log without batches and after a format conversion.
-        None if epochs.entries().is_empty() || loaded.recovery.converted_segments > 0 => Ok(epochs),
-        _ => {
+        None => Ok(epochs),
+        Some(_) => {
             tracing::warn!(log = %storage.directory.display(), "rebuilt the leader epochs from the batches");
             Ok(epochs)
         }

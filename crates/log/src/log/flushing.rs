@@ -24,16 +24,16 @@ impl Log {
         if self.offline.is_some() {
             return None;
         }
-        let snapshot = self.write_deferred_snapshot();
+        let written = self.write_deferred_snapshot().and_then(|()| self.rewrite_topic_id());
         let names = (self.names_changed > self.names_synced).then_some(self.names_changed);
         let epochs_changed = self.epoch_version > self.epoch_version_durable;
         let nothing_to_do = self.is_flushed() && names.is_none() && !self.is_new;
-        if snapshot.is_ok() && nothing_to_do {
+        if written.is_ok() && nothing_to_do {
             return None;
         }
         // If a file cannot be written or opened, the flush fails as if its sync had failed. The
         // ticket reports the error to everyone who waits for the flush.
-        let (files, outcome) = match snapshot.and_then(|()| self.files_to_flush()) {
+        let (files, outcome) = match written.and_then(|()| self.files_to_flush()) {
             Ok(files) => (files, OnceLock::new()),
             Err(error) => (Vec::new(), OnceLock::from(Err(error))),
         };

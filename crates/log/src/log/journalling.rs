@@ -71,6 +71,7 @@ impl Log {
     /// just writes batches into existing segments.
     fn has_only_batches_to_flush(&self) -> bool {
         !self.is_new
+            && !self.must_rewrite_topic_id
             && self.names_changed <= self.names_synced
             && self.epoch_version <= self.epoch_version_durable
             && self.unsynced_side_files.is_empty()

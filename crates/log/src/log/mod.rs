@@ -8,9 +8,11 @@ mod corrupt_opening;
 mod deferring;
 mod epoch_comparison;
 mod epoch_recovery;
+mod epoch_search;
 mod flushing;
 mod gaps;
 mod index_checks;
+mod inspection;
 mod journalling;
 mod lag_scans;
 mod open;
@@ -23,6 +25,7 @@ mod relocation;
 mod repairing;
 mod replaced_segments;
 mod retention;
+mod rewriting;
 mod scrubbing;
 mod sequence_restart;
 mod start_marker;
@@ -100,6 +103,8 @@ pub struct Log {
     names_synced: u64,
     /// Whether the log's directory is new or renamed, so its parent directory still has to be synced.
     is_new: bool,
+    /// Whether `partition.metadata` may exist only in the page cache; see `rewriting`.
+    must_rewrite_topic_id: bool,
     /// Index and snapshot files of rolled segments, to be synced by the next flush.
     unsynced_side_files: Vec<std::path::PathBuf>,
     epochs: EpochCache,
@@ -127,6 +132,8 @@ pub struct Log {
     compacted_upto: Offset,
     /// Where the next compaction starts to read keys. At most `compacted_upto`; see `compaction_progress`.
     first_dirty: Offset,
+    /// The offset in the progress file when the log was opened, until [`Log::restore_compacted_upto`] uses it.
+    stored_progress: Offset,
     /// Whether this log has compacted batches, or received some. Its progress file then exists.
     was_compacted: bool,
     harmless_gaps: HarmlessGaps,

@@ -7,24 +7,27 @@ use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
+use super::inspection::read_evidence;
 use super::partition_files::{
-    Caps, PROGRESS_NAME, base_offset_of, cap_path, is_replica_file, read_caps, read_snapshot, read_topic_id,
-    segments_among, snapshot_path, snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
+    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshots_among, topic_id_path,
+    write_caps, write_first_caps, write_topic_id,
 };
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
-use super::start_marker::RecordedStart;
+use super::rewriting::rewrite_rolled_files;
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
+use crate::compaction::CleanedFiles;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
 use crate::error::{IoContext, LogError, StorageError};
-use crate::flush_marker::marked_offset;
 use crate::fs::{DirectoryEntry, FileSystem, Link, ListedFs, OpenMode};
 use crate::journal::{DEFERRED_NAME, replay_deferred};
 use crate::segment::Segment;
+use crate::state_file::StoredState;
 use crate::storage::LogStorage;
+use crate::verdict::{Checkpoint, Evidence, Rebuild, Verdict, judge};
 
 /// How the last process that used a log ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +36,7 @@ pub enum PreviousShutdown {
     Clean,
     /// The process was killed or lost power.
     Unclean,
-    /// The process was killed, and everything that it wrote has been synced since (`dir::LogDirectory::sync_volume`).
+    /// The process was killed, and its volume has been synced since (`dir::LogDirectory::sync_volume`).
     UncleanSynced,
 }
 
@@ -97,7 +100,7 @@ impl LogOpening {
 impl Log {
     /// Opens a partition's log, creating it if its directory does not exist. After an unclean shutdown, the segments
     /// from `recovery_point` on are checked batch by batch and truncated after the last valid batch. The remaining
-    /// batches are synced before this returns, so the whole log counts as flushed.
+    /// batches are written again and synced before this returns, so the whole log counts as flushed.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -140,9 +143,8 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
-    /// Like [`Log::open_unsynced`] after an unclean shutdown, but all existing data counts as flushed. The caller must
-    /// first sync the directory's volume with `LogDirectory::sync_volume`. Only the changes that recovery makes are
-    /// left to the next flush; see [`Log::is_flushed`].
+    /// Like [`Log::open_unsynced`] after an unclean shutdown, but a log that ends at its recovery point usually needs no
+    /// flush; see [`Log::is_flushed`]. The caller must first sync the volume with `LogDirectory::sync_volume`.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -178,38 +180,51 @@ impl Log {
         let shutdown = check_links(&storage, &entries, shutdown)?;
         storage.fs = Arc::new(ListedFs::new(Arc::clone(&fs), Arc::clone(&storage.directory), entries.clone()));
         let mut caps = read_caps(&storage)?;
-        // A log has caps until its first checkpoint, so without them the checkpoint entry is lost.
-        let is_checkpoint_lost = recovery_point == LogOpening::NO_RECOVERY_POINT && caps.is_none();
-        let checkpointed = recovery_point.max(0);
-        let recovery_point = checkpointed.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
-        let entries = finish_swaps(&storage, entries, recovery_point)?;
-        let mut files = segments_among(&entries);
-        let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
-        if stored_id.is_none() && files.values().all(|length| *length == 0) {
-            // The log has neither a topic id nor records, so a crash happened before its first flush. Recreate the log.
-            for entry in entries.iter().filter(|entry| is_replica_file(entry)) {
-                remove_if_exists(&*fs, &storage.directory.join(&entry.name))?;
-            }
-            return Ok((create(LogStorage::new(fs, storage.directory), topic_id, config, now)?, Recovery::default()));
-        }
-        let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
-        let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
-        let start = RecordedStart::new(&storage, &entries, stored_epochs.as_ref(), topic_id);
-        start.check(&mut files, recovery_point)?;
-        remove_leftovers(&storage, &entries, &files)?;
-        let flushed_end = match shutdown {
-            _ if is_checkpoint_lost => reached_end(&storage, &entries, high_watermark)?,
-            PreviousShutdown::Clean => reached_end(&storage, &entries, recovery_point)?,
-            _ => recovery_point,
+        let checkpoint = Checkpoint {
+            recovery_point: (recovery_point != LogOpening::NO_RECOVERY_POINT).then_some(recovery_point.max(0)),
+            high_watermark,
+            cap: caps.map(|caps| caps.recovery_point),
         };
+        let recovery_point = checkpoint.trusted_recovery_point();
+        let entries = finish_swaps(&storage, entries, recovery_point)?;
+        let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
+        let topic_id = check_topic_id(&storage, stored_id, topic_id)?;
+        let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
+        let is_clean = shutdown == PreviousShutdown::Clean;
+        let known = Evidence { is_clean, checkpoint, has_topic_id: stored_id.is_some(), ..Evidence::default() };
+        let evidence = read_evidence(&storage, &entries, topic_id, stored_epochs.as_ref(), known)?;
+        match judge(&evidence, None) {
+            Verdict::Rebuild(Rebuild::Log) => {
+                for entry in entries.iter().filter(|entry| is_replica_file(entry)) {
+                    remove_if_exists(&*fs, &storage.directory.join(&entry.name))?;
+                }
+                let log = create(LogStorage::new(fs, storage.directory), topic_id, config, now)?;
+                return Ok((log, Recovery::default()));
+            }
+            Verdict::Rebuild(Rebuild::Files(names)) => {
+                tracing::info!(log = %storage.directory.display(), "rebuilding {}", names.join(", "));
+            }
+            Verdict::Repair(offset) => {
+                let path = Segment::log_path(&storage, offset);
+                let reason = "the file is missing, and no deletion of its records is recorded".to_owned();
+                return Err(LogError::CorruptBelowRecoveryPoint { path, position: 0, offset, recovery_point, reason });
+            }
+            // The journal has been replayed, and no batch has been read yet.
+            Verdict::Intact | Verdict::Stale(_) | Verdict::Rebuild(Rebuild::Tail) => {}
+        }
+        if stored_id.is_none() && topic_id != TopicId::ZERO {
+            write_topic_id(&storage, topic_id)?;
+        }
+        let files = remove_leftovers(&storage, &entries, &evidence)?;
+        let rolled_files = rewrite_rolled_files(&storage, &evidence)?;
         let loader = SegmentLoader {
             storage: &storage,
             config: &config,
-            clean_shutdown: shutdown == PreviousShutdown::Clean,
+            clean_shutdown: is_clean,
             recovery_point,
-            checkpointed,
-            flushed_end: flushed_end.max(marked_offset(&entries)),
-            allows_gaps: start.allows_gaps(),
+            checkpointed: checkpoint.recovery_point.unwrap_or(0),
+            flushed_end: evidence.flushed_end(),
+            evidence: &evidence,
             now,
             epochs: stored_epochs.as_ref(),
             checked,
@@ -217,6 +232,7 @@ impl Log {
         };
         let mut loaded = loader.load(&files)?;
         loaded.recovery.converted_segments = converted;
+        loaded.side_files.extend(rolled_files);
         let has_none = loaded.segments.is_empty();
         if has_none {
             // A crash interrupted `Log::reset_to` after it removed all segments. Cap the now stale checkpoints at 0.
@@ -235,12 +251,11 @@ impl Log {
             log.unsynced_side_files.extend([topic_id_path(&log.storage), cap_path(&log.storage)]);
             log.names_changed = 1;
         }
-        if shutdown == PreviousShutdown::Unclean {
-            log.resync_last_roll(recovery_point);
-        }
+        log.must_rewrite_topic_id = !is_clean && recovery_point <= 0 && stored_id.is_some();
         // The checkpointed high watermark may be that of an earlier partition of the same name, so apply `caps` to it.
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
-        log.was_compacted = entries.iter().any(|entry| entry.name == PROGRESS_NAME);
+        log.was_compacted = evidence.compaction_progress != StoredState::Missing;
+        log.stored_progress = evidence.compaction_progress.intact().unwrap_or(0);
         log.restore_corruption_marks(&entries)?;
         log.flush_marker.load(&storage, &entries, log.checkpointed_recovery_point)?;
         if !was_scanned {
@@ -248,21 +263,12 @@ impl Log {
         }
         let fs = keeping.masked.map_or(fs, |masked| log.unmask(masked));
         log.restore_producers(snapshots_among(&entries))?;
-        start.restore(&mut log, shutdown == PreviousShutdown::Clean, now)?;
         // Close the files, because startup opens many logs and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
         log.storage.fs = fs;
+        log.rewrite_batches(evidence.synced_end())?;
+        log.restore_start(&entries, &evidence, now)?;
         Ok((log, recovery))
-    }
-
-    /// Makes the next flush sync the indexes and producer snapshot of the segment that ends at the recovery point. They
-    /// may not be durable, because the previous process may have rolled that segment after its last flush.
-    fn resync_last_roll(&mut self, recovery_point: Offset) {
-        let rolled = self.segments.windows(2).find(|pair| pair[1].base_offset == recovery_point);
-        if let Some([segment, _]) = rolled {
-            self.unsynced_side_files.extend(segment.index_paths(&self.storage));
-            self.unsynced_side_files.push(snapshot_path(&self.storage, recovery_point));
-        }
     }
 
     /// Creates a log from the loaded segments and restores its leader epochs. The caller restores the producer state.
@@ -280,7 +286,10 @@ impl Log {
         let epochs = restore_epochs(&storage, stored.clone(), &loaded)?;
         let changed = stored.as_ref() != Some(&epochs) && !(stored.is_none() && epochs.entries().is_empty());
         let was_scanned = loaded.scanned_from.is_some();
-        let is_unsynced = was_scanned && shutdown != PreviousShutdown::UncleanSynced;
+        // A volume sync proves nothing about what was written after the recovery point; see `rewriting`.
+        let is_unsynced =
+            was_scanned && (shutdown != PreviousShutdown::UncleanSynced || log_end_offset > recovery_point);
+        let has_unsynced_epoch = was_scanned && epochs.latest().is_some_and(|it| it.start_offset >= recovery_point);
         if is_unsynced {
             // Make the next flush sync `leader-epoch-checkpoint` too. Otherwise a power failure could drop an epoch
             // from the file. If that epoch has only one batch, recovery would take the batch for corrupt and truncate
@@ -304,7 +313,8 @@ impl Log {
             unsynced_side_files: loaded.side_files,
             epochs,
             epoch_file,
-            epoch_version: u64::from(changed),
+            epoch_version: u64::from(changed || (has_unsynced_epoch && is_unsynced)),
+            empty_epoch_changed: has_unsynced_epoch && !is_unsynced,
             checkpointed_recovery_point: recovery_point.clamp(0, log_end_offset),
             ..Log::blank(storage, now)
         })
@@ -332,6 +342,7 @@ impl Log {
             names_changed: 0,
             names_synced: 0,
             is_new: false,
+            must_rewrite_topic_id: false,
             unsynced_side_files: Vec::new(),
             epochs: EpochCache::default(),
             epoch_version: 0,
@@ -347,6 +358,7 @@ impl Log {
             checkpointed_recovery_point: 0,
             compacted_upto: 0,
             first_dirty: 0,
+            stored_progress: 0,
             was_compacted: false,
             harmless_gaps: Default::default(),
             compactions: 0,
@@ -383,34 +395,27 @@ fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: W
 }
 
 /// Returns the directory's topic id. The stored id must equal `expected`, unless `expected` is `TopicId::ZERO`
-/// (unknown). Writes `expected` if the directory has no topic id.
-fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: TopicId) -> Result<TopicId, LogError> {
+/// (unknown). Returns `expected` if the directory has no topic id.
+fn check_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: TopicId) -> Result<TopicId, LogError> {
     match stored {
         Some(found) if found == expected || expected == TopicId::ZERO => Ok(found),
         Some(found) => Err(LogError::TopicIdMismatch { path: storage.directory.to_path_buf(), expected, found }),
-        None => {
-            if expected != TopicId::ZERO {
-                write_topic_id(storage, expected)?;
-            }
-            Ok(expected)
-        }
+        None => Ok(expected),
     }
 }
 
-/// Returns the highest of `known` and the offsets at which the log was rolled or closed.
-fn reached_end(storage: &LogStorage, entries: &[DirectoryEntry], known: Offset) -> Result<Offset, StorageError> {
-    let rolled = entries.iter().filter_map(|entry| base_offset_of(&entry.name, ".log")).fold(known, Offset::max);
-    let Some(closed) = snapshots_among(entries).pop().filter(|offset| *offset > rolled) else { return Ok(rolled) };
-    let is_valid = read_snapshot(storage, closed)?.is_some_and(|snapshot| snapshot.seal.is_some());
-    Ok(if is_valid { closed } else { rolled })
-}
-
-/// Removes the leftovers of a crash: temporary files, `.deleted` files, and indexes without a `.log` file.
+/// Removes the leftovers of a crash: deleted segments, temporary files, and indexes without a `.log` file. Returns the
+/// lengths of the remaining segments by base offset.
 fn remove_leftovers(
     storage: &LogStorage,
     entries: &[DirectoryEntry],
-    segments: &BTreeMap<Offset, u64>,
-) -> Result<(), StorageError> {
+    evidence: &Evidence,
+) -> Result<BTreeMap<Offset, u64>, StorageError> {
+    let mut deleted = evidence.segments.clone();
+    let segments = deleted.split_off(&evidence.deleted_below());
+    for base_offset in deleted.into_keys() {
+        CleanedFiles { storage, base_offset }.remove("")?;
+    }
     for entry in entries {
         let name = entry.name.as_str();
         let index_of = [".index", ".timeindex", ".txnindex"].iter().find_map(|suffix| base_offset_of(name, suffix));
@@ -420,7 +425,7 @@ fn remove_leftovers(
             remove_if_exists(&*storage.fs, &storage.directory.join(name))?;
         }
     }
-    Ok(())
+    Ok(segments)
 }
 
 /// Checks the symbolic links among a log's files. Fails on a dangling link, which recovery would mistake for a corrupt

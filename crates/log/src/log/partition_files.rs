@@ -19,7 +19,7 @@ use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::flush_marker::FLUSHED_PREFIX;
-use crate::fs::{DirectoryEntry, FileSystem};
+use crate::fs::{DirectoryEntry, FileSystem, OpenMode};
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::storage::LogStorage;
 
@@ -63,8 +63,18 @@ pub(super) fn topic_id_path(storage: &LogStorage) -> PathBuf {
 
 /// Writes `partition.metadata` without an fsync. The next flush must sync the file.
 pub(super) fn write_topic_id(storage: &LogStorage, topic_id: TopicId) -> Result<(), StorageError> {
-    let text = format!("version: 0\ntopic_id: {topic_id}\n");
-    write_renamed(&*storage.fs, &topic_id_path(storage), text.as_bytes(), false)
+    write_renamed(&*storage.fs, &topic_id_path(storage), format_topic_id(topic_id).as_bytes(), false)
+}
+
+/// Like [`write_topic_id`], but in place, so that a power failure cannot replace a durable file with an empty one.
+pub(super) fn overwrite_topic_id(storage: &LogStorage, topic_id: TopicId) -> Result<(), StorageError> {
+    let path = topic_id_path(storage);
+    let file = storage.fs.open(&path, OpenMode::Create).context("open", &path)?;
+    file.write_all_at(format_topic_id(topic_id).as_bytes(), 0).context("write", &path)
+}
+
+fn format_topic_id(topic_id: TopicId) -> String {
+    format!("version: 0\ntopic_id: {topic_id}\n")
 }
 
 pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
@@ -222,7 +232,7 @@ pub(super) fn load_snapshot(
         match decode_snapshot(bytes, offset) {
             Ok(snapshot) => return Ok(Some(snapshot)),
             Err(reason) => {
-                tracing::warn!(snapshot = %path.display(), reason, "removing an unreadable producer snapshot");
+                tracing::info!(snapshot = %path.display(), reason, "rebuilding an incomplete or invalid producer snapshot");
                 remove_snapshot(storage, offset)?;
             }
         }

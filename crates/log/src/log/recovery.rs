@@ -15,6 +15,7 @@ use crate::repair::{keep_truncated, written_end};
 use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
+use crate::verdict::{BatchesEnd, Evidence, Verdict, judge};
 
 /// Recovery reports its progress each time it has checked this many bytes.
 const PROGRESS_BYTES: u64 = 1 << 20;
@@ -47,8 +48,7 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) checkpointed: Offset,
     /// Recovery never truncates below this offset. It exceeds `recovery_point` if the checkpoint is missing or stale.
     pub(super) flushed_end: Offset,
-    /// Whether Kafka's compaction may have left offset gaps between the segments.
-    pub(super) allows_gaps: bool,
+    pub(super) evidence: &'a Evidence,
     pub(super) now: WallTime,
     /// A progress callback, which receives the number of bytes checked since its last call.
     pub(super) checked: &'a dyn Fn(u64),
@@ -125,13 +125,7 @@ impl SegmentLoader<'_> {
         let mut is_truncated = false;
         let mut overlapping = Vec::new();
         while let Some((base_offset, length)) = rest.pop() {
-            if self.keeping.corrupt_segments && !loaded.segments.is_empty() && self.lacks_end(&loaded, base_offset)? {
-                if let Some(previous) = loaded.segments.last_mut() {
-                    previous.is_incomplete = true;
-                }
-                loaded.log_end_offset = base_offset;
-            }
-            if !loaded.segments.is_empty() && !self.continues(&loaded, base_offset)? {
+            if !self.join(&mut loaded, base_offset)? {
                 if rest.iter().any(|(base, _)| *base == loaded.log_end_offset) {
                     overlapping.push((base_offset, length));
                     continue;
@@ -140,9 +134,6 @@ impl SegmentLoader<'_> {
                 is_truncated = true;
                 break;
             }
-            if let Some(previous) = loaded.segments.last_mut() {
-                previous.is_before_gap = base_offset > loaded.log_end_offset;
-            }
             let next_base = rest.last().map(|(base, _)| *base);
             let whole = self.load_segment(&mut loaded, base_offset, length, next_base)?;
             if !whole {
@@ -150,7 +141,8 @@ impl SegmentLoader<'_> {
                 break;
             }
         }
-        if loaded.log_end_offset < self.flushed_end {
+        if let Verdict::Repair(_) = judge(self.evidence, Some(BatchesEnd { offset: loaded.log_end_offset, gap: None }))
+        {
             return Err(self.corruption(&loaded, "the log ends here".to_owned()));
         }
         self.reject_wrong_epoch(&loaded)?;
@@ -288,7 +280,7 @@ impl SegmentLoader<'_> {
                 return Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
             self.reject_wrong_epoch(loaded)?;
-            tracing::info!(segment = %path.display(), position, %problem, "truncating an incomplete write at the end of the log");
+            tracing::debug!(segment = %path.display(), position, %problem, "truncating an incomplete write at the end of the log");
             keep_truncated(self.storage, self.keeping.truncated_in, base_offset, Some(position))?;
             segment.truncate_invalid_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;

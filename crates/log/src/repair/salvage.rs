@@ -118,10 +118,12 @@ pub(crate) fn keep_truncated(
         [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).sync_context(path))
     };
     match keep() {
-        Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),
+        Ok(()) => tracing::info!(segment = %from.display(), "keeping a copy of the batches that recovery removes"),
         // The copy failed for a temporary reason, such as a full disk. Continue without it, because the log could
         // otherwise never be opened on a full disk.
-        Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
+        Err(error) if error.is_transient() => {
+            tracing::warn!(%error, "cannot keep a copy of the batches that recovery removes")
+        }
         Err(error) => return Err(error),
     }
     Ok(())

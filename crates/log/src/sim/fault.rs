@@ -14,7 +14,8 @@ pub enum Survival {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// The operation fails once, without effect.
+    /// The operation fails once, without effect. As on Linux, the data of a failed file sync stays readable, and no later
+    /// sync stores it.
     Error(ErrorKind),
     /// This operation and all later operations of the targeted kind fail without effect, until
     /// [`MemoryFs::disarm`](super::MemoryFs::disarm) is called.

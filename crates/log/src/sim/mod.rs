@@ -81,6 +81,11 @@ impl MemoryFs {
         self.state().changes
     }
 
+    /// Returns how many bytes have been read so far.
+    pub fn read_bytes(&self) -> u64 {
+        self.state().read_bytes
+    }
+
     /// Limits the total size of all files; `None` means no limit. A write that does not fit stores
     /// what fits and fails.
     pub fn set_capacity(&self, bytes: Option<u64>) {
@@ -156,7 +161,7 @@ impl FileSystem for MemoryFs {
                     content.current.clear();
                     content.unreadable = 0..0;
                     content.reserved_bytes = 0;
-                    content.dirty_from = 0;
+                    content.mark_dirty(0..usize::MAX);
                 }
                 state.file_mut(id)?;
                 id
@@ -388,6 +393,7 @@ impl File for MemoryFile {
         let length = rest.len().min(buffer.len());
         content.check_readable(offset..offset + length as u64)?;
         buffer[..length].copy_from_slice(&rest[..length]);
+        state.read_bytes += length as u64;
         Ok(length)
     }
 
@@ -443,7 +449,7 @@ impl File for MemoryFile {
         let shorter = (length as usize).min(content.current.len());
         content.current.resize(length as usize, 0);
         content.unreadable.end = content.unreadable.end.min(length);
-        content.dirty_from = content.dirty_from.min(shorter);
+        content.mark_dirty(shorter..usize::MAX);
         Ok(())
     }
 
@@ -463,9 +469,15 @@ impl File for MemoryFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let mut state = self.change(FaultTarget::Sync)?;
+        let mut state = self.state()?;
+        let fault = state.strike(FaultTarget::Sync);
         let content = state.file_mut(self.id)?;
-        content.sync();
-        content.failed_write_backs.report(&self.known_failures)
+        match fault {
+            None => content.sync(),
+            Some(Fault::PowerCut) => {}
+            Some(_) => content.lose_unsynced(),
+        }
+        let reported = content.failed_write_backs.report(&self.known_failures);
+        fault.map_or(reported, |fault| Err(fault.into_error()))
     }
 }

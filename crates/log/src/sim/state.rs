@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::ThreadId;
@@ -27,6 +28,7 @@ pub(super) struct FsState {
     pub(super) locked: BTreeSet<PathBuf>,
     pub(super) now: WallTime,
     pub(super) changes: u64,
+    pub(super) read_bytes: u64,
     /// The limit for the total size of all files.
     pub(super) capacity: Option<u64>,
     /// Whether non-blocking reads (`read_at_without_waiting`) are supported.
@@ -77,12 +79,12 @@ pub(super) struct FileContent {
     pub(super) reserved_bytes: u64,
     /// Whether the file is missing from the simulated page cache, so that a read would block.
     pub(super) is_cold: bool,
-    pub(super) unreadable: std::ops::Range<u64>,
+    pub(super) unreadable: Range<u64>,
     /// Whether a write to a part of `unreadable` fails too.
     pub(super) fails_partial_writes: bool,
     pub(super) failed_write_backs: FailedWriteBacks,
-    /// Whether a failed write-back has lost unsynced data.
-    pub(super) has_lost_some: bool,
+    /// The bytes whose write-back has failed. They stay readable, but no sync stores them until they are written again.
+    pub(super) cached_only: Vec<Range<usize>>,
 }
 
 impl Default for FsState {
@@ -99,6 +101,7 @@ impl Default for FsState {
             locked: BTreeSet::new(),
             now: WallTime(0),
             changes: 0,
+            read_bytes: 0,
             capacity: None,
             reports_cold: true,
             is_case_insensitive: false,
@@ -113,21 +116,27 @@ impl Default for FsState {
 }
 
 impl FileContent {
-    /// Simulates a failed write-back: marks the unsynced data as clean, but stores zeros on the disk in its place.
+    /// Simulates a failed write-back: marks the unsynced data as clean, although the disk has the old bytes or zeros.
     pub(super) fn lose_unsynced(&mut self) {
-        self.durable.truncate(self.dirty_from);
-        self.durable.resize(self.current.len(), 0);
-        self.dirty_from = self.current.len();
-        self.has_lost_some = true;
+        let length = self.current.len();
+        self.cached_only.push(self.dirty_from.min(self.durable.len()).min(length)..length);
+        self.cached_only.retain(|range| !range.is_empty());
+        self.durable.resize(length, 0);
+        self.dirty_from = length;
         self.failed_write_backs.add();
+    }
+
+    /// Records that these bytes were written or truncated.
+    pub(super) fn mark_dirty(&mut self, bytes: Range<usize>) {
+        self.dirty_from = self.dirty_from.min(bytes.start);
+        let around = |it: &Range<usize>| [it.start..it.end.min(bytes.start), it.start.max(bytes.end)..it.end];
+        self.cached_only = self.cached_only.iter().flat_map(around).filter(|range| !range.is_empty()).collect();
     }
 
     pub(super) fn crash(&mut self, survival: &mut impl FnMut(usize) -> Survival) {
         self.failed_write_backs = FailedWriteBacks::default();
-        if std::mem::take(&mut self.has_lost_some) {
-            self.current.clone_from(&self.durable);
-            self.dirty_from = self.current.len();
-            return;
+        for range in std::mem::take(&mut self.cached_only) {
+            self.current[range.clone()].copy_from_slice(&self.durable[range]);
         }
         let clean = self.dirty_from >= self.current.len() && self.current.len() == self.durable.len();
         if clean {
@@ -145,7 +154,11 @@ impl FileContent {
             }
             // Only newly allocated blocks read as zeros. An overwritten block keeps its old content.
             Survival::Zeros if self.current.len() == self.durable.len() => self.current.clone_from(&self.durable),
-            Survival::Zeros => self.current[dirty_from..].fill(0),
+            Survival::Zeros => {
+                let pairs = self.current.iter().zip(&self.durable).skip(dirty_from);
+                let unchanged = pairs.take_while(|(current, durable)| current == durable).count();
+                self.current[dirty_from + unchanged..].fill(0);
+            }
         }
         self.durable.clone_from(&self.current);
         self.dirty_from = self.current.len();
@@ -162,13 +175,17 @@ impl FileContent {
             self.current.resize(end, 0);
         }
         self.current[offset..end].copy_from_slice(bytes);
-        self.dirty_from = self.dirty_from.min(offset);
+        self.mark_dirty(offset..end);
     }
 
     pub(super) fn sync(&mut self) {
         let from = self.dirty_from.min(self.current.len()).min(self.durable.len());
+        let on_disk = Vec::from_iter(self.cached_only.iter().map(|range| self.durable[range.clone()].to_vec()));
         self.durable.truncate(from);
         self.durable.extend_from_slice(&self.current[from..]);
+        for (range, bytes) in self.cached_only.iter().zip(on_disk) {
+            self.durable[range.clone()].copy_from_slice(&bytes);
+        }
         self.dirty_from = self.current.len();
     }
 }

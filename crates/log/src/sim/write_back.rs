@@ -37,8 +37,8 @@ impl FailedWriteBacks {
 }
 
 impl MemoryFs {
-    /// Simulates a failed write-back of a file's unsynced data. The data stays readable from the page cache but never
-    /// reaches the disk, so a power cut loses it.
+    /// Simulates a failed write-back of a file's unsynced data. The data stays readable from the page cache but does not
+    /// reach the disk unless it is written again.
     ///
     /// # Errors
     /// Returns `NotFound` if the file does not exist.

@@ -23,9 +23,10 @@ pub struct StateFile {
 }
 
 /// What a [`StateFile`] contains.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum StoredState<T> {
     Intact(T),
+    #[default]
     Missing,
     /// The file has an unreadable block, a wrong checksum or invalid content, and no intact copy.
     Corrupt,

@@ -160,10 +160,10 @@ impl Opening<'_> {
         let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
         let (log, recovery) = opening.open_for_repair(&report, &found.quarantine)?;
         if recovery.truncated_bytes > 0 {
-            tracing::warn!(
+            tracing::info!(
                 partition = %found.name,
                 bytes = recovery.truncated_bytes,
-                "removed the corrupt end of the log; it was newer than the last checkpoint"
+                "removed an incomplete write from the end of the log"
             );
         }
         Ok(log)

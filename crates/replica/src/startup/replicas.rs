@@ -218,7 +218,7 @@ impl OpenedDirectory {
             replay => replay?,
         };
         let mark = files.take_clean_shutdown()?;
-        // After an unclean shutdown, sync the whole volume once, so that most replicas need no sync
+        // After an unclean shutdown, sync the whole volume once, so that idle replicas need no sync
         // of their own.
         let is_synced = mark.is_none() && files.sync_volume();
         let checkpoints = Checkpoints {

@@ -179,7 +179,7 @@ fn power_cut_while_creating_a_log() {
 }
 
 #[test]
-fn data_of_a_killed_process_counts_as_flushed_after_a_volume_sync() {
+fn data_of_a_killed_process_survives_a_power_cut_while_it_is_written_again() {
     for skip in 0.. {
         let mut rig = Rig::new(small_segments());
         for seed in 0..12 {
@@ -189,14 +189,13 @@ fn data_of_a_killed_process_counts_as_flushed_after_a_volume_sync() {
         rig.fs.kill();
         let recovery = rig.open_synced(0);
         assert!(recovery.rebuilt_indexes > 1, "{recovery:?}");
-        assert_eq!(rig.log.flushed_offset(), 24);
-        assert!(!rig.log.is_flushed(), "the rebuilt indexes still have to be synced");
+        assert_eq!(rig.log.flushed_offset(), 0, "a volume sync skips the pages of a failed write-back");
         // A power cut at any step of the next flush must lose no batch, even if only some of recovery's writes are
         // synced.
         rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
         let flushed = rig.log.flush(NOW);
         assert!(flushed.is_err() || rig.log.is_flushed());
-        rig.fs.crash();
+        rig.fs.crash_with(|_| Survival::Zeros);
         rig.open_again(false, 24);
         assert_eq!(rig.all(), all, "after {skip} changes");
         if flushed.is_ok() {

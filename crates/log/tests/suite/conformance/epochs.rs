@@ -194,3 +194,43 @@ fn an_epoch_starts_before_a_compaction_gap() {
     rig.log.append_as_follower(stored_batch(1, 7, 1), NOW).expect("copied");
     assert_eq!((ask(&rig, 0), ask(&rig, 1)), (Some((0, 2)), Some((1, 8))));
 }
+
+#[test]
+fn a_torn_epoch_file_causes_no_scan_of_the_log() {
+    let mut rig = Rig::new(LogConfig { segment_bytes: 1 << 20, ..LogConfig::default() });
+    let records = batch(100, 0);
+    for number in 0..8000 {
+        rig.append(records.clone(), number / 3000);
+    }
+    let end = rig.log.flush(NOW).expect("flushed");
+    rig.log.on_recovery_point_checkpointed(end).expect("noted");
+    let intact = "0\n3\n0 0\n1 300000\n2 600000\n";
+    for torn in [intact.replace("\n3\n", "\n4\n"), format!("{intact}\0\0\0"), "\0".repeat(30), String::new()] {
+        rig.replace("leader-epoch-checkpoint", torn.as_bytes());
+        let before = rig.fs.read_bytes();
+        rig.open_again(false, end);
+        let read = rig.fs.read_bytes() - before;
+        assert!(read < rig.log.size_in_bytes() / 4, "{read} of {} bytes were read", rig.log.size_in_bytes());
+        rig.log.flush(NOW).expect("flushed");
+        assert_eq!(rig.content("leader-epoch-checkpoint"), intact.as_bytes());
+    }
+}
+
+proptest::proptest! {
+    #[test]
+    fn a_lost_epoch_file_is_rebuilt_exactly(batches in proptest::collection::vec((0..9i64, 1..4usize, 0..9i32), 1..30)) {
+        let mut rig = Rig::new(super::rig::small_segments());
+        let mut epoch = 0;
+        for (gap, records, step) in batches {
+            epoch += (step - 6).max(0);
+            let base_offset = rig.log.log_end_offset() + (gap - 5).max(0);
+            rig.log.append_as_follower(stored_batch(records, base_offset, epoch), NOW).expect("copied");
+        }
+        rig.log.close(NOW).expect("closed");
+        let intact = rig.content("leader-epoch-checkpoint");
+        rig.replace("leader-epoch-checkpoint", b"");
+        rig.restart();
+        rig.log.flush(NOW).expect("flushed");
+        assert_eq!(rig.content("leader-epoch-checkpoint"), intact);
+    }
+}

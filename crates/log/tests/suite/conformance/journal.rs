@@ -314,6 +314,32 @@ fn a_full_disk_or_a_failed_write_at_every_change_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_restart_after_each_failed_sync_counts_only_records_on_the_disk_as_flushed() {
+    for skip in 0.. {
+        let mut world = World::new();
+        let fault = Fault::ErrorFromHere(ErrorKind::Other);
+        world.fs.inject(FaultPlan { target: FaultTarget::Sync, skip, fault });
+        world.live();
+        if !world.fs.disarm() {
+            return assert!(skip > 100, "{skip}");
+        }
+        // A sync of the first replay fails too.
+        world.fs.kill();
+        world.fs.inject(FaultPlan { target: FaultTarget::Sync, skip: skip % 7, fault });
+        drop(replay(&world.fs));
+        world.fs.kill();
+        world.files = replay(&world.fs).expect("replayed");
+        for replica in &mut world.replicas {
+            replica.log = open_log(&world.files, replica.at.partition, replica.checkpointed).expect("opened");
+            replica.flushed.end = replica.flushed.end.max(replica.log.flushed_offset());
+        }
+        world.fs.crash();
+        world.verify(0, &format!("after {skip} syncs"));
+    }
+}
+
+#[test]
 fn a_replay_leaves_a_compacted_segment_alone() {
     let mut world = World::journalled();
     world.produce(9).and_then(|()| world.compact()).and_then(|()| world.produce(1)).expect("nothing fails");

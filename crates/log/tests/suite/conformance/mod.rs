@@ -12,6 +12,7 @@ mod crash_living;
 mod deferring;
 mod directory;
 mod epochs;
+mod failed_syncs;
 mod flush_marker;
 mod flushing;
 mod followers;

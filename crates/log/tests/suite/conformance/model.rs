@@ -8,6 +8,7 @@ use raftsman_log::{FlushTicket, LogConfig, ReadError};
 use raftsman_records::RecordBatch;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
+use super::failed_syncs::fail_flush;
 use super::rig::{NOW, Rig, batch};
 
 /// When the test syncs the data that a killed process left in the page cache: before it reopens the log, afterwards, or
@@ -37,10 +38,12 @@ enum Step {
     Release,
     Restart,
     Kill(Sync),
+    FailFlush { skip: u64, restart: Sync },
     Crash { survival: u8 },
 }
 
 fn step() -> impl Strategy<Value = Step> {
+    let sync = || prop_oneof![Just(Sync::Never), Just(Sync::Before), Just(Sync::After)];
     prop_oneof![
         8 => (1usize..6).prop_map(|records| Step::Append { records }),
         2 => (2usize..4).prop_map(|batches| Step::AppendSeveral { batches }),
@@ -57,7 +60,8 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just(Step::Checkpoint),
         1 => Just(Step::Release),
         2 => Just(Step::Restart),
-        2 => prop_oneof![Just(Sync::Never), Just(Sync::Before), Just(Sync::After)].prop_map(Step::Kill),
+        2 => sync().prop_map(Step::Kill),
+        2 => (0u64..5, sync()).prop_map(|(skip, restart)| Step::FailFlush { skip, restart }),
         2 => (0u8..40).prop_map(|survival| Step::Crash { survival }),
     ]
 }
@@ -195,6 +199,7 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step, seed: i64) {
             restore_start(rig, model);
         }
         Step::Kill(sync) => kill(rig, model, *sync),
+        Step::FailFlush { skip, restart } => restart_after_failed_flush(rig, model, *skip, *restart),
         Step::Crash { survival } => crash(rig, model, *survival),
     }
 }
@@ -228,6 +233,12 @@ fn append(rig: &mut Rig, model: &mut Model, batches: Bytes) {
     model.end = info.last_offset + 1;
 }
 
+fn restart_after_failed_flush(rig: &mut Rig, model: &mut Model, skip: u64, sync: Sync) {
+    rig.log.write_out().expect("written");
+    fail_flush(rig, skip);
+    kill(rig, model, sync);
+}
+
 fn kill(rig: &mut Rig, model: &mut Model, sync: Sync) {
     model.ticket = None;
     let written = rig.log.written_offset();
@@ -243,7 +254,7 @@ fn kill(rig: &mut Rig, model: &mut Model, sync: Sync) {
         }
     }
     let end = rig.log.log_end_offset();
-    assert!(sync == Sync::Never || rig.log.flushed_offset() == end);
+    assert!(sync != Sync::After || rig.log.flushed_offset() == end);
     assert_eq!(end, written, "the kernel keeps what a process wrote");
     forget_past(model, end);
     model.flushed = rig.log.flushed_offset();

@@ -146,3 +146,43 @@ fn missing_and_stale_files_never_change_what_consumers_see() {
     });
     assert_eq!(Vec::from_iter(failed.take(10)), [0; 0], "these seeds have failed");
 }
+
+/// Complements the test of all verdicts in `verdict::tests` with real files.
+#[test]
+#[ignore = "slow"]
+fn every_combination_of_intact_missing_and_outdated_files_opens_completely_or_reports_a_loss() {
+    let kinds = ["raftsman-start-", "leader-epoch", "recovery-point-offset", ".snapshot", "compaction-progress"];
+    for world in World::transactional() {
+        let segments: Vec<&str> = world.files.keys().filter_map(|path| path.strip_suffix(".log")).collect();
+        for number in 0..3usize.pow(if world.config.compact { 5 } else { 4 }) {
+            let states = [1, 3, 9, 27, 81].map(|unit| ["intact", "missing", "outdated"][number / unit % 3]);
+            let mut files = world.files.clone();
+            for (kind, state) in kinds.into_iter().zip(states).filter(|(_, state)| *state != "intact") {
+                files.retain(|path, _| !path.contains(kind));
+                files.extend(
+                    world.older.clone().into_iter().filter(|(path, _)| path.contains(kind) && state == "outdated"),
+                );
+            }
+            let what = format!("{}: {kinds:?} are {states:?}", world.name);
+            let knows_start = states[..2].contains(&"intact");
+            let knows_end = states[2] == "intact";
+            match open(&files, &world.config) {
+                Ok(opened) => {
+                    let found = Truth::of(&opened.log);
+                    assert!(found.batches == world.truth.batches && found.epochs == world.truth.epochs, "{what}");
+                    assert_eq!(found.last_stable_offset, world.truth.last_stable_offset, "{what}");
+                }
+                Err(error) => assert!(!knows_start, "{what}: {error}"),
+            }
+            // Without the marker and the snapshots, a gap in a compacted log looks like one that Kafka has left.
+            let may_be_kafkas = world.config.compact && states[0] == "missing" && states[3] != "intact";
+            let losses = [(0, knows_start), (1, knows_end && !may_be_kafkas), (segments.len() - 1, knows_end)];
+            for (lost, _) in losses.into_iter().filter(|(_, is_recorded)| *is_recorded) {
+                let mut files = files.clone();
+                // Without a start marker, a file that awaits its removal counts as the record of a deletion.
+                files.retain(|path, _| !path.starts_with(segments[lost]) && !path.ends_with(".deleted"));
+                assert!(open(&files, &world.config).is_err(), "{what}: the loss of segment {lost} goes unnoticed");
+            }
+        }
+    }
+}
