@@ -23,26 +23,10 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: ./.github/actions/prepare
         with:
-          go-version-file: tests/compat/go/go.mod
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
-          init-shell: none
-      # The tests install Debian packages, mount loop devices, create network namespaces and start a Docker daemon.
-      - name: Run .ci/run as root on Debian
-        run: |
-          docker run --rm --init --privileged --env CI=true --workdir /src \
-            --volume "$PWD:/src" --volume /dev:/dev --volume /tmp --volume /var/lib/docker \
-            --volume "$(go env GOROOT):/usr/local/go:ro" \
-            --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            "rust:$RUST_VERSION-bookworm" bash -ec '
-              ln -s /usr/local/go/bin/go /usr/local/bin/go
-              git config --global --add safe.directory /src
-              rustup component add clippy rustfmt
-              .ci/run'
+          cache: test
+      - run: .ci/in-container .ci/run
 
   # .ci/run uses another profile, so this job runs the README's commands as a newcomer does.
   trial:

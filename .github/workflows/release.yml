@@ -17,6 +17,9 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
+  scheduled:
+    uses: ./.github/workflows/scheduled.yml
+
   packages:
     strategy:
       matrix:
@@ -47,7 +50,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [test, packages]
+    needs: [test, scheduled, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -61,6 +64,7 @@ jobs:
           persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
+          pattern: ubuntu-*
           path: target/artifacts
       - uses: azure/setup-helm@v4
       - name: Install Rust and name the image

@@ -12,6 +12,7 @@ mod ecosystem;
 mod lint;
 mod proto;
 mod root;
+mod shard;
 mod sim;
 mod test;
 mod tidy;
@@ -112,6 +113,8 @@ mod tests {
             "dist image deb --binary target/debug/raftsman --no-trial",
             "ecosystem streams-group --quick --kafka",
             "bugs --sim 300 one",
+            "bugs --shard 2/4",
+            "test --long --shard 2/4",
             "codegen --check",
         ] {
             parse(line).unwrap_or_else(|error| panic!("{line}: {error}"));

@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use self::catcher::{Catcher, Outcome};
 use crate::root::{root, target};
+use crate::shard::Shard;
 use crate::test::pool::Pool;
 
 /// The exit code of `timeout` after it has killed its command.
@@ -44,6 +45,9 @@ pub struct Arguments {
     /// Kill a test, or the simulator, that runs longer than this
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u64,
+    /// Run only the Kth of N parts of the bugs
+    #[arg(long, value_name = "K/N", default_value = "1/1")]
+    shard: Shard,
 }
 
 /// A bug that the simulator does not catch is not an error, because the simulator does not run all
@@ -51,16 +55,17 @@ pub struct Arguments {
 ///
 /// # Errors
 /// Names the bugs that were not caught, and the patches that no longer apply.
-pub fn run(Arguments { names, list, sim, timeout }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { names, list, sim, timeout, shard }: &Arguments) -> Result<(), String> {
     let mut bugs = read_all()?;
     if *list {
-        bugs.iter().for_each(|bug| println!("{:<36} {}", bug.name, bug.description));
+        shard.select(bugs).iter().for_each(|bug| println!("{:<36} {}", bug.name, bug.description));
         return Ok(());
     }
     if let Some(unknown) = names.iter().find(|name| bugs.iter().all(|bug| bug.name != **name)) {
         return Err(format!("tests/bugs has no {unknown}.patch; `cargo xtask bugs --list` lists all"));
     }
     bugs.retain(|bug| names.is_empty() || names.contains(&bug.name));
+    let bugs = shard.select(bugs);
     check_patches(&bugs)?;
     match *sim {
         Some(seeds) => simulate(&bugs, seeds, *timeout),

@@ -16,6 +16,8 @@ use catalog::{Test, Tier};
 use pool::Pool;
 use report::Report;
 
+use crate::shard::Shard;
+
 const SEE_HELP: &str = "see `cargo xtask test --help`";
 
 #[derive(clap::Args)]
@@ -41,11 +43,14 @@ pub struct Arguments {
     /// Run each test this often, with three times as many tests at once, to find races
     #[arg(long, value_name = "ROUNDS")]
     stress: Option<std::num::NonZeroUsize>,
+    /// Run only the Kth of N parts of the tests
+    #[arg(long, value_name = "K/N", default_value = "1/1")]
+    shard: Shard,
 }
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(Arguments { filters, rest, long, after, no_run, package, stress }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { filters, rest, long, after, no_run, package, stress, shard }: &Arguments) -> Result<(), String> {
     let tier = match (rest, long) {
         (true, _) => Tier::Rest,
         (_, true) => Tier::Long,
@@ -71,7 +76,10 @@ pub fn run(Arguments { filters, rest, long, after, no_run, package, stress }: &A
         tests.retain(|test| !test.reason.is_empty() || !passed.iter().any(|path| is_same_program(test, path)));
     }
     let is_chosen = |test: &Test| test.tier == tier || (after.is_some() && test.tier == Tier::Rest);
+    // Cargo reports the programs in no fixed order.
+    tests.sort_by(|a, b| a.name.cmp(&b.name));
     let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(is_chosen);
+    let chosen = shard.select(chosen);
     if chosen.is_empty() {
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }
