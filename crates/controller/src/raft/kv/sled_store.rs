@@ -5,11 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use rustix::fs::FlockOperation;
-
-use super::corruption::{corruption, read_media};
+use super::corruption::corruption;
 use super::flush_marker::{self, FlushMarker};
-use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write};
+use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write, recovery};
 
 /// The size of sled's page cache. A small cache is enough, because the Raft log is purged after each snapshot, and most
 /// entries are read right after they are written.
@@ -19,9 +17,8 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A [`MetaStore`] on sled 0.34.7, with additional flushing to make writes durable.
 ///
-/// sled's own `flush` only starts the writeback of its file (`sync_file_range`), and lost acknowledged data in most
-/// simulated power failures. `sync` therefore also calls `fdatasync` on that file, and flushes the directory if sled
-/// has created a new file.
+/// sled's own `flush` calls `sync_file_range`, which flushes neither the file's metadata nor the drive's write cache.
+/// `sync` therefore also calls `fdatasync` on that file, and flushes the directory if sled has created a new file.
 pub(in crate::raft) struct SledStore {
     db: sled::Db,
     data: File,
@@ -55,9 +52,8 @@ impl SledStore {
 
     /// Like [`SledStore::open`], but does not fail if the store has lost writes that it had flushed.
     pub fn open_incomplete(path: &Path) -> io::Result<SledStore> {
-        let created = !path.exists();
         fs::create_dir_all(path)?;
-        if created && let Some(parent) = path.parent() {
+        if let Some(parent) = path.parent() {
             File::open(parent)?.sync_all()?;
         }
         let db = open_waiting_for_lock(path)?;
@@ -106,6 +102,12 @@ impl SledStore {
         self.db.apply_batch(changes).map_err(of_sled)
     }
 
+    fn sync_files(&self) -> io::Result<()> {
+        self.db.flush().map_err(of_sled)?;
+        self.data.sync_data()?;
+        self.sync_directory_if_changed()
+    }
+
     fn sync_directory_if_changed(&self) -> io::Result<()> {
         let modified = self.directory.metadata()?.modified()?;
         let mut known = self.directory_changed.lock().unwrap_or_else(PoisonError::into_inner);
@@ -122,7 +124,8 @@ impl Drop for SledStore {
     /// and panic on failure. In a release build, that panic would abort the process before it has reported the original
     /// error.
     fn drop(&mut self) {
-        if let Err(error) = self.sync() {
+        // The flush marker stays as it is: after a failed sync, this one can succeed without writing anything.
+        if let Err(error) = self.sync_files() {
             tracing::warn!(path = %self.path.display(), "the metadata store is left as it is, it cannot be flushed: {error}");
             std::mem::forget(self.db.clone());
         }
@@ -145,52 +148,8 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     }
 }
 
-/// Removes snapshots of sled's page table that a power failure or a full disk left unfinished. sled would load such a
-/// file as its newest snapshot and report corruption, although its log is intact.
-fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
-    let mut unfinished = Vec::new();
-    for entry in fs::read_dir(path)? {
-        let entry = entry?;
-        let name = entry.file_name();
-        let name = name.to_string_lossy();
-        if name.starts_with("snap.") && name.ends_with(".generating") {
-            unfinished.push(entry.path());
-        }
-    }
-    if unfinished.is_empty() {
-        return Ok(());
-    }
-    // Take sled's file lock first, because another process that has the store open may be writing these snapshots. If
-    // the lock is held, do nothing: opening sled reports the conflict later.
-    let _lock = match File::open(path.join("db")) {
-        Ok(db) => match rustix::fs::flock(&db, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Some(db),
-            Err(_) => return Ok(()),
-        },
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => return Err(error),
-    };
-    for file in unfinished {
-        tracing::info!(file = %file.display(), "removing the part of the metadata store's page table that an interrupted startup left behind");
-        fs::remove_file(file)?;
-    }
-    Ok(())
-}
-
-/// Reads the store's files before sled does, whose errors do not tell an unreadable block from a failed write.
-fn check_readable(path: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(path)? {
-        let file = entry?.path();
-        if file.is_file() {
-            read_media(&file, |file| io::copy(&mut File::open(file)?, &mut io::sink()))?;
-        }
-    }
-    Ok(())
-}
-
 fn open_guarded(path: &Path) -> io::Result<sled::Db> {
-    remove_unfinished_snapshots(path)?;
-    check_readable(path)?;
+    recovery::prepare(path)?;
     // sled panics on some kinds of corruption, so convert a panic into a corruption error.
     let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
@@ -246,9 +205,27 @@ impl MetaStore for SledStore {
 
     fn sync(&self) -> io::Result<()> {
         let writes = *self.writes.lock().unwrap_or_else(PoisonError::into_inner);
-        self.db.flush().map_err(of_sled)?;
-        self.data.sync_data()?;
-        self.sync_directory_if_changed()?;
+        self.sync_files()?;
         self.flushed.lock().unwrap_or_else(PoisonError::into_inner).advance(writes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::fd::OwnedFd;
+
+    use super::*;
+
+    #[test]
+    fn closing_after_a_failed_sync_counts_no_write_as_flushed() {
+        let home = tempfile::tempdir().unwrap();
+        let mut store = SledStore::open(home.path()).unwrap();
+        store.write(vec![Write::Put(b"key".to_vec(), Vec::new())]).unwrap();
+        // A pipe cannot be synced.
+        let data = std::mem::replace(&mut store.data, OwnedFd::from(io::pipe().unwrap().1).into());
+        assert!(store.sync().is_err());
+        store.data = data;
+        drop(store);
+        assert_eq!(FlushMarker::open(home.path()).unwrap().writes(), 0);
     }
 }

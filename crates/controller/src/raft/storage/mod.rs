@@ -146,6 +146,7 @@ impl Storage {
             })?;
         let feed = Arc::new(MetadataFeed::default());
         let snapshots = SnapshotDirectory::open(path.join(SNAPSHOTS)).map_err(unusable)?;
+        std::fs::File::open(path).and_then(|directory| directory.sync_all()).map_err(unusable)?;
         let progress = snapshots.progress().clone();
         let state_machine = StateMachine::open(snapshots, feed.clone()).map_err(unusable)?;
         let acknowledgements = Acknowledgements::open(store.clone(), commit.clone()).map_err(unusable)?;

@@ -49,8 +49,11 @@ pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
 /// Cleans up after an interrupted rewrite. The original is kept until the copy has replaced it, so one complete store
 /// always exists.
 fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<()> {
-    if !path.exists() && original.exists() {
-        fs::rename(original, path)?;
+    if original.exists() {
+        if !path.exists() {
+            fs::rename(original, path)?;
+        }
+        // The copy's rename may not be durable yet either.
         sync_parent(path)?;
     }
     remove_if_exists(original)?;
