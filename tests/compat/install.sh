@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
-#                   | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu
+#                   | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu | xfs | btrfs
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -128,6 +128,12 @@ case $1 in
     command -v iptables >/dev/null || apt_install iptables
     command -v mkfs.ext4 >/dev/null || apt_install e2fsprogs
     static_busybox
+    ;;
+  xfs)
+    command -v mkfs.xfs >/dev/null || apt_install xfsprogs
+    ;;
+  btrfs)
+    command -v mkfs.btrfs >/dev/null || apt_install btrfs-progs
     ;;
   namespaces)
     command -v ip >/dev/null || apt_install iproute2

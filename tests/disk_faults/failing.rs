@@ -1,5 +1,5 @@
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::power::LoopDisks;
+use raftsman_testkit::power::{DiskFormat, LoopDisks};
 use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, require};
 use rustix::io::Errno;
 
@@ -61,7 +61,7 @@ fn loses_its_directory(fault: DiskFault) {
 fn a_node_that_failed_on_a_full_disk_starts_again_once_there_is_space() {
     require(&[Need::Root]);
     let loop_disks = LoopDisks::new();
-    let disk = loop_disks.disk("small", 64 << 20);
+    let disk = loop_disks.disk("small", DiskFormat::Ext4, 64 << 20);
     let node = 1;
     let mut loaded = LoadedCluster::start(|cluster| {
         cluster.node(node).set("log.dirs", &disk.path().join("data").display().to_string());
@@ -82,7 +82,7 @@ fn a_node_that_failed_on_a_full_disk_starts_again_once_there_is_space() {
 fn a_follower_with_a_full_disk_leaves_the_isr_at_once_and_returns_automatically() {
     require(&[Need::Root]);
     let loop_disks = LoopDisks::new();
-    let disk = loop_disks.disk("small", 64 << 20);
+    let disk = loop_disks.disk("small", DiskFormat::Ext4, 64 << 20);
     let small = 1;
     let mut loaded = LoadedCluster::start(|cluster| {
         for node in &mut cluster.nodes {

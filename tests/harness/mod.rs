@@ -3,7 +3,7 @@
 mod compaction;
 mod crashes;
 mod disk_faults;
-mod freeze;
+mod drive;
 mod log_starts;
 mod marker_epochs;
 mod scenarios;

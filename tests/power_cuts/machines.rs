@@ -3,31 +3,43 @@ use std::process::Command;
 use std::time::Duration;
 
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
-use raftsman_testkit::power::{Boot, LoopDisk, LoopDisks, freeze};
+use raftsman_testkit::power::{Boot, DiskFormat, LoopDisk, LoopDisks};
 use raftsman_testkit::{ClusterOptions, ProcessCluster};
 
 use super::leftovers::Leftovers;
 
 const DISK_BYTES: u64 = 512 << 20;
+/// Words in a log line that make an operator fear for the data.
+const ALARMS: [&str; 7] = ["corrupt", "quarantin", "may lack", "lost record", "have lost", "has lost", "data loss"];
 
-/// Three nodes, each with its data on a disk whose power can be cut.
+#[derive(Clone, Copy)]
+pub struct MachineOptions {
+    pub nodes: usize,
+    pub format: DiskFormat,
+    /// The value of `log.durability`.
+    pub durability: &'static str,
+    /// Added to each sync.
+    pub sync_delay: Option<Duration>,
+}
+
+impl Default for MachineOptions {
+    fn default() -> MachineOptions {
+        MachineOptions { nodes: 3, format: DiskFormat::Ext4, durability: "flushed", sync_delay: None }
+    }
+}
+
+/// Nodes, each with its data on a disk whose power can be cut.
 pub struct Machines {
     // Fields are dropped in this order: the processes before their disks, and those before their
     // mount point.
     pub cluster: ProcessCluster,
     pub durability: String,
-    disks: Vec<LoopDisk>,
+    pub disks: Vec<LoopDisk>,
     loop_disks: LoopDisks,
 }
 
 impl Machines {
-    /// Starts the cluster with this `log.durability`.
-    pub fn start(durability: &str) -> Machines {
-        Machines::start_with(durability, None)
-    }
-
-    /// Starts the cluster on disks that add `sync_delay` to each sync.
-    pub fn start_with(durability: &str, sync_delay: Option<Duration>) -> Machines {
+    pub fn start(MachineOptions { nodes, format, durability, sync_delay }: MachineOptions) -> Machines {
         let loop_disks = LoopDisks::new();
         let settings = [
             ("log.durability", durability),
@@ -40,14 +52,18 @@ impl Machines {
             // Frees the space of deleted topics soon, because the disks are small.
             ("log.segment.delete.delay.ms", "1000"),
         ];
-        let options = ClusterOptions { has_faulty_disks: sync_delay.is_some(), ..ClusterOptions::new(3, &settings) };
+        let options =
+            ClusterOptions { has_faulty_disks: sync_delay.is_some(), ..ClusterOptions::new(nodes, &settings) };
         let mut cluster = ProcessCluster::prepare(&options);
         if let Some(delay) = sync_delay {
             let fault = DiskFault::Slow(DiskCall::Flush, DiskFiles::All, delay);
             cluster.disks.iter().for_each(|disk| disk.add_fault(fault));
         }
-        let disks: Vec<LoopDisk> =
-            cluster.nodes.iter().map(|node| loop_disks.disk(&format!("node-{}", node.id), DISK_BYTES)).collect();
+        let disks: Vec<LoopDisk> = cluster
+            .nodes
+            .iter()
+            .map(|node| loop_disks.disk(&format!("node-{}", node.id), format, DISK_BYTES))
+            .collect();
         for (node, disk) in cluster.nodes.iter_mut().zip(&disks) {
             node.set("log.dirs", &disk.path().join("data").display().to_string());
             Boot::new(loop_disks.outside()).apply_to(node);
@@ -57,14 +73,10 @@ impl Machines {
     }
 
     /// Cuts the power of several nodes at once. They are given by their indexes.
-    ///
-    /// The processes are stopped before, although the kernel may still be flushing, because a
-    /// machine without power does not respond. (Otherwise ext4 could report a successful flush while
-    /// it is being shut down, although the file's new length is not in the journal.)
-    pub fn cut(&mut self, nodes: &[usize]) {
-        let process_id = |at: &usize| self.cluster.nodes[*at].process_id().expect("the node runs");
-        nodes.iter().for_each(|at| freeze(process_id(at)));
-        nodes.iter().for_each(|at| self.disks[*at].cut());
+    /// `survives` decides for each block in a write cache whether it is kept.
+    pub fn cut(&mut self, nodes: &[usize], survives: impl FnMut() -> bool) {
+        let machine = |at: &usize| (&self.disks[*at], self.cluster.nodes[*at].process_id().expect("the node runs"));
+        LoopDisk::cut(&Vec::from_iter(nodes.iter().map(machine)), survives);
         nodes.iter().for_each(|at| self.cluster.nodes[*at].kill());
     }
 
@@ -80,6 +92,14 @@ impl Machines {
         }
         self.cluster.wait_until_listening();
         leftovers
+    }
+
+    /// Asserts that no node has logged corruption or a loss. With flushed acks, a power cut causes neither.
+    pub fn assert_no_alarm(&self) {
+        let output: String = self.cluster.nodes.iter().map(|node| node.output()).collect();
+        let is_alarm = |line: &&str| ALARMS.iter().any(|alarm| line.to_lowercase().contains(alarm));
+        let alarms: Vec<&str> = output.lines().filter(is_alarm).collect();
+        assert!(alarms.is_empty(), "false alarms after a power cut:\n{}", alarms.join("\n"));
     }
 
     /// Whether a node has started more than one flush thread, which it does when its syncs overlap.

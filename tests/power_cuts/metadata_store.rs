@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::power::{LoopDisks, freeze};
+use raftsman_testkit::power::{DiskFormat, LoopDisk, LoopDisks};
 use raftsman_testkit::{Need, WAIT_TIMEOUT, require, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::trial_count;
+use super::{survival_probability, trial_count};
 
 const DISK_BYTES: u64 = 256 << 20;
 
@@ -34,7 +34,7 @@ fn metadata_store_loses_nothing() {
 /// Runs one trial. An error is what the reader found.
 fn trial(program: &Path, number: usize) -> Result<(), String> {
     let loop_disks = LoopDisks::new();
-    let mut disk = loop_disks.disk("metadata", DISK_BYTES);
+    let mut disk = loop_disks.disk("metadata", DiskFormat::Ext4, DISK_BYTES);
     let acks = loop_disks.outside().join("acks");
     let mut random = StdRng::seed_from_u64(number as u64);
     let mut writer = part(program, "write", &disk.path().join("metadata"), &acks).spawn().expect("it can be started");
@@ -44,10 +44,8 @@ fn trial(program: &Path, number: usize) -> Result<(), String> {
     std::thread::park_timeout(Duration::from_micros(random.random_range(0..30_000)));
     let was_running = !ended(&mut writer);
     if was_running {
-        freeze(writer.id());
+        LoopDisk::cut(&[(&disk, writer.id())], || random.random_bool(survival_probability(number)));
     }
-    disk.cut();
-    writer.kill().expect("a child can be killed");
     let output = writer.wait_with_output().expect("a killed child can be waited for");
     if !was_running {
         return Err(format!("trial {number}: the writer ended: {}", String::from_utf8_lossy(&output.stdout)));

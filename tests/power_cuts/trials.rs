@@ -1,13 +1,14 @@
 use std::time::{Duration, Instant};
 
+use raftsman_testkit::power::DiskFormat;
 use raftsman_testkit::{Found, Load, LoadOptions, LoadReport, Need, WAIT_TIMEOUT, require};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::leftovers::Leftovers;
 use super::living::{Removal, ShrinkingTopic, TopicReport};
-use super::machines::Machines;
-use super::trial_count;
+use super::machines::{MachineOptions, Machines};
+use super::{survival_probability, trial_count};
 
 /// A new cluster is started after this number of trials.
 const TRIALS_PER_CLUSTER: usize = 10;
@@ -33,28 +34,29 @@ struct Findings {
 #[ignore = "long: ten power cuts, and needs root"]
 fn one_node_loses_nothing() {
     require(&[Need::Root]);
-    trials("flushed", 10, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
+    trials(MachineOptions::default(), 10, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
 }
 
 #[test]
 #[ignore = "needs root"]
 fn all_nodes_lose_nothing() {
     require(&[Need::Root]);
-    trials("flushed", 3, |_| vec![0, 1, 2]).assert_nothing_lost();
+    cut_all_nodes(DiskFormat::Ext4, 3);
 }
 
 #[test]
 #[ignore = "long: ten power cuts, and needs root"]
 fn all_nodes_lose_nothing_in_many_trials() {
     require(&[Need::Root]);
-    trials("flushed", 10, |_| vec![0, 1, 2]).assert_nothing_lost();
+    cut_all_nodes(DiskFormat::Ext4, 10);
 }
 
 #[test]
 #[ignore = "long: several power cuts, and needs root"]
 fn all_nodes_lose_nothing_while_syncs_overlap() {
     require(&[Need::Root]);
-    let mut machines = Machines::start_with("flushed", Some(Duration::from_millis(2)));
+    let mut machines =
+        Machines::start(MachineOptions { sync_delay: Some(Duration::from_millis(2)), ..MachineOptions::default() });
     let mut findings = Findings::default();
     for number in 0..trial_count(5) {
         trial(&mut machines, number, &[0, 1, 2], &mut StdRng::seed_from_u64(number as u64), &mut findings);
@@ -69,7 +71,7 @@ fn all_nodes_lose_nothing_while_syncs_overlap() {
 #[ignore = "needs root"]
 fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
     require(&[Need::Root]);
-    trials("written", 3, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
+    trials(without_flushes(), 3, |random| vec![random.random_range(0..3)]).assert_nothing_lost();
 }
 
 /// Checks the trials themselves: without flushes, a power cut of all nodes must lose acknowledged
@@ -79,7 +81,7 @@ fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
 fn all_nodes_lose_acks_that_were_not_flushed() {
     require(&[Need::Root]);
     const MAX_TRIALS: usize = 30;
-    let mut machines = Machines::start("written");
+    let mut machines = Machines::start(without_flushes());
     let mut findings = Findings::default();
     while findings.lost == 0 {
         let number = findings.trials;
@@ -88,8 +90,17 @@ fn all_nodes_lose_acks_that_were_not_flushed() {
     }
 }
 
+fn without_flushes() -> MachineOptions {
+    MachineOptions { durability: "written", ..MachineOptions::default() }
+}
+
+pub fn cut_all_nodes(format: DiskFormat, default_count: usize) {
+    let options = MachineOptions { format, ..MachineOptions::default() };
+    trials(options, default_count, |_| vec![0, 1, 2]).assert_nothing_lost();
+}
+
 /// Runs trials. `choose` returns the nodes whose power is cut.
-fn trials(durability: &str, default_count: usize, choose: impl Fn(&mut StdRng) -> Vec<usize>) -> Findings {
+fn trials(options: MachineOptions, default_count: usize, choose: impl Fn(&mut StdRng) -> Vec<usize>) -> Findings {
     let mut findings = Findings::default();
     let mut machines: Option<Machines> = None;
     let started = Instant::now();
@@ -98,7 +109,7 @@ fn trials(durability: &str, default_count: usize, choose: impl Fn(&mut StdRng) -
             // Stop the old cluster first, so that both do not compete for the CPU.
             drop(machines.take());
         }
-        let machines = machines.get_or_insert_with(|| Machines::start(durability));
+        let machines = machines.get_or_insert_with(|| Machines::start(options));
         let mut random = StdRng::seed_from_u64(number as u64);
         let nodes = choose(&mut random);
         trial(machines, number, &nodes, &mut random, &mut findings);
@@ -106,9 +117,10 @@ fn trials(durability: &str, default_count: usize, choose: impl Fn(&mut StdRng) -
     let Findings { trials, acked, lost, trials_with_loss, given_up, longest_wait, .. } = &findings;
     let Findings { compacted, retained, leftovers, .. } = &findings;
     println!(
-        "{durability}: {trials} power cuts in {:.0} s, {acked} acked, {lost} of them lost in {trials_with_loss} trials, {given_up} given up; \
+        "{}: {trials} power cuts in {:.0} s, {acked} acked, {lost} of them lost in {trials_with_loss} trials, {given_up} given up; \
          a partition got no ack for {longest_wait:.1?} at the most; {compacted} compacted away, {retained} past \
          retention; left by the cuts: {leftovers}",
+        options.durability,
         started.elapsed().as_secs_f64()
     );
     findings
@@ -136,15 +148,18 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
         removals.iter().map(|removal| ShrinkingTopic::start(machines, number, *removal)).collect();
     living.iter().for_each(|topic| topic.wait_until_records_go(machines, nodes));
     load.wait_for_acks(random.random_range(1..2000), WAIT_TIMEOUT);
+    // The cut can interrupt the creation of this topic's replicas.
+    let new_topic = loses_nothing.then(|| format!("new-{number}"));
+    new_topic.iter().for_each(|name| tools.create_topic(name, 3, 3));
     std::thread::park_timeout(Duration::from_micros(random.random_range(0..30_000)));
 
-    machines.cut(nodes);
+    machines.cut(nodes, || loses_nothing && random.random_bool(survival_probability(number)));
     findings.leftovers += machines.power_on(nodes);
 
     load.wait_for_acks(200, WAIT_TIMEOUT);
-    tools.wait_until_in_sync(&topic, 3);
-    living.iter().for_each(|topic| tools.wait_until_in_sync(&topic.name, 3));
-    let names: Vec<String> = living.iter().map(|topic| topic.name.clone()).chain([topic.clone()]).collect();
+    let names: Vec<String> =
+        living.iter().map(|topic| topic.name.clone()).chain([topic.clone()]).chain(new_topic).collect();
+    names.iter().for_each(|name| tools.wait_until_in_sync(name, 3));
     let bootstrap = machines.cluster.bootstrap_servers();
     let ((report, found), reports) = std::thread::scope(|scope| {
         let bootstrap = &bootstrap;
@@ -156,6 +171,8 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
     findings.add_topics(number, &reports);
     if findings.faults.len() > faults_before {
         machines.keep_evidence(&topic);
+    } else if machines.durability == "flushed" {
+        machines.assert_no_alarm();
     }
     names.iter().for_each(|name| tools.delete_topic(name));
 }

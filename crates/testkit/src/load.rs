@@ -200,7 +200,7 @@ async fn write_until_stopped(access: Access, partition: i32, options: LoadOption
     while !shared.stop.load(Ordering::Relaxed) || !in_flight.is_empty() {
         if !shared.stop.load(Ordering::Relaxed) && in_flight.len() < options.max_in_flight {
             let name = format!("{partition}-{next}");
-            let value = format!("{name:width$}", width = options.value_bytes);
+            let value = name.clone() + &" ".repeat(options.value_bytes.saturating_sub(name.len()));
             next += 1;
             let record = ProducerRecord {
                 topic: options.topic.as_str().into(),

@@ -27,6 +27,10 @@ pub enum Need {
     Docker,
     /// Root, with the tools for loop devices and network namespaces.
     Root,
+    /// For `mkfs.xfs`.
+    Xfs,
+    /// For `mkfs.btrfs`.
+    Btrfs,
     /// `unshare` may give a process its own network.
     Namespaces,
     /// The repository's history, from which released versions are built.
@@ -70,6 +74,8 @@ impl Need {
             Need::Faketime => "faketime",
             Need::Docker => "docker",
             Need::Root => "root",
+            Need::Xfs => "xfs",
+            Need::Btrfs => "btrfs",
             Need::Namespaces => "namespaces",
             Need::History => "history",
             Need::Helm => "helm",

@@ -1,36 +1,47 @@
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
+use std::sync::Arc;
 
-use rustix::ioctl::{Opcode, Setter, ioctl, opcode};
+use parking_lot::Mutex;
+use rustix::process::Signal;
 
 use super::loop_disks::run;
-use crate::wait_until;
+use super::{Drive, fuse};
+use crate::{WAIT_TIMEOUT, signal_process, wait_until};
 
-/// `FS_IOC_SHUTDOWN`, which stops a file system at once.
-const SHUTDOWN: Opcode = opcode::read::<u32>(b'X', 125);
-/// The flag that keeps the file system from writing its journal first. Only data that was synced,
-/// or written back before, is left.
-const NO_LOG_FLUSH: u32 = 2;
+/// The file system of a [`LoopDisk`]. XFS needs a disk of at least 300 MiB.
+#[derive(Debug, Clone, Copy)]
+pub enum DiskFormat {
+    Ext4,
+    Xfs,
+    Btrfs,
+}
 
-/// A small ext4 file system on a loop device, whose power can be cut.
+/// A small file system on a loop device, whose power can be cut.
 ///
-/// A cut drops what the kernel has in memory for the file system, both pages and journal. What has
-/// been written to the device stays. (A real drive that reports flushes before they are done may
-/// lose more, but no software can handle that.)
+/// A cut drops what the kernel has in memory for the file system, and what is only in the write cache of the [`Drive`].
+/// Direct writes can therefore be lost too.
 pub struct LoopDisk {
+    drive: Arc<Mutex<Drive>>,
+    format: DiskFormat,
     image: PathBuf,
     mount: PathBuf,
-    is_mounted: bool,
 }
 
 impl LoopDisk {
-    pub(super) fn format(image: &Path, mount: PathBuf, size_bytes: u64) -> LoopDisk {
-        File::create(image).and_then(|file| file.set_len(size_bytes)).expect("a disk's image can be made");
-        run(Command::new("mkfs.ext4").arg("-q").arg(image));
+    pub(super) fn create(mount: PathBuf, format: DiskFormat, size_bytes: u64) -> LoopDisk {
+        let drive = Arc::new(Mutex::new(Drive::new(size_bytes as usize)));
+        let image = mount.with_extension("image");
+        fuse::mount(drive.clone(), &image).expect("root can mount a file with /dev/fuse");
         std::fs::create_dir(&mount).expect("a mount point can be made");
-        let mut disk = LoopDisk { image: image.to_owned(), mount, is_mounted: false };
+        let disk = LoopDisk { drive, format, image, mount };
+        let mkfs: &[&str] = match format {
+            // A new drive has only zeros, so nothing needs to be initialized.
+            DiskFormat::Ext4 => &["mkfs.ext4", "-E", "lazy_itable_init,lazy_journal_init"],
+            DiskFormat::Xfs => &["mkfs.xfs"],
+            DiskFormat::Btrfs => &["mkfs.btrfs"],
+        };
+        run(Command::new(mkfs[0]).args(&mkfs[1..]).arg(&disk.image));
         disk.mount();
         disk
     }
@@ -40,13 +51,23 @@ impl LoopDisk {
         &self.mount
     }
 
-    /// Cuts the power. Data that was not synced is lost, and every later operation fails.
-    pub fn cut(&self) {
-        let root = File::open(&self.mount).expect("a mounted disk can be opened");
-        // SAFETY: the call only reads one u32, as its number says.
-        #[expect(unsafe_code, reason = "there is no safe binding of this call")]
-        let cut = unsafe { ioctl(&root, Setter::<SHUTDOWN, u32>::new(NO_LOG_FLUSH)) };
-        cut.expect("the file system can be shut down");
+    /// How often the write cache has been flushed.
+    pub fn flushes(&self) -> usize {
+        self.drive.lock().flushes()
+    }
+
+    /// Cuts the power of the disks and kills the process given with each, with no I/O in between. `survives` decides
+    /// for each block in a write cache whether it is kept.
+    pub fn cut(disks: &[(&LoopDisk, u32)], mut survives: impl FnMut() -> bool) {
+        let mut drives: Vec<_> = disks.iter().map(|(disk, _)| disk.drive.lock()).collect();
+        disks.iter().for_each(|(_, process_id)| signal_process(*process_id, Signal::KILL));
+        drives.iter_mut().for_each(|drive| drive.cut(&mut survives));
+    }
+
+    /// Fails the writes that contain `pattern`, until this is called with `None`. A pattern from a file's content
+    /// spares the file system's own journal, whose failure would make the file system read-only.
+    pub fn fail_writes_containing(&self, pattern: Option<&[u8]>) {
+        self.drive.lock().fail_writes_containing(pattern);
     }
 
     /// Mounts the disk again after a cut, with the data that is left. No process may have files
@@ -55,24 +76,23 @@ impl LoopDisk {
     /// # Panics
     /// The disk cannot be unmounted or mounted.
     pub fn power_on(&mut self) {
-        self.unmount();
-        self.mount();
-    }
-
-    fn mount(&mut self) {
-        run(Command::new("mount").args(["-o", "loop"]).arg(&self.image).arg(&self.mount));
-        self.is_mounted = true;
-    }
-
-    fn unmount(&mut self) {
         run(Command::new("umount").arg(&self.mount));
-        self.is_mounted = false;
-        // The device is detached after its last unmount. Mounting the image before that would
-        // corrupt the file system.
-        wait_until("the loop device to be detached", Duration::from_secs(30), || {
+        // The device is detached after its last unmount. Until then, the old file system can still write.
+        wait_until("the loop device to be detached", WAIT_TIMEOUT, || {
             let attached = Command::new("losetup").arg("--associated").arg(&self.image).output();
             attached.expect("losetup can be started").stdout.is_empty()
         });
+        self.drive.lock().power_on();
+        self.mount();
+    }
+
+    fn mount(&self) {
+        let options = match self.format {
+            DiskFormat::Ext4 => ["-t", "ext4", "-o", "loop,noinit_itable"],
+            DiskFormat::Xfs => ["-t", "xfs", "-o", "loop"],
+            DiskFormat::Btrfs => ["-t", "btrfs", "-o", "loop"],
+        };
+        run(Command::new("mount").args(options).arg(&self.image).arg(&self.mount));
     }
 }
 
@@ -80,9 +100,9 @@ impl Drop for LoopDisk {
     fn drop(&mut self) {
         // Lazy, because after a failed test some processes may still have files open while they
         // end.
-        let unmounted = Command::new("umount").arg("--lazy").arg(&self.mount).status();
-        if self.is_mounted && !unmounted.is_ok_and(|status| status.success()) {
-            eprintln!("{} stays mounted", self.mount.display());
+        let unmounted = Command::new("umount").arg("--lazy").arg(&self.mount).arg(&self.image).status();
+        if !unmounted.is_ok_and(|status| status.success()) {
+            eprintln!("{} may stay mounted", self.mount.display());
         }
     }
 }

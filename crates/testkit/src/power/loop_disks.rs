@@ -3,7 +3,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::LoopDisk;
+use super::{DiskFormat, LoopDisk};
 
 /// The directory in which the [`LoopDisk`]s of a test are mounted.
 ///
@@ -11,9 +11,8 @@ use super::LoopDisk;
 /// without that a disk would stay mounted in them after it is unmounted here.
 pub struct LoopDisks {
     mounts: PathBuf,
-    images: PathBuf,
     // Removed on drop, after the disks are unmounted.
-    _directory: TempDir,
+    directory: TempDir,
 }
 
 impl LoopDisks {
@@ -21,22 +20,21 @@ impl LoopDisks {
     pub fn new() -> LoopDisks {
         let directory =
             tempfile::Builder::new().prefix("raftsman-disks-").tempdir().expect("a temporary folder is made");
-        let (mounts, images) = (directory.path().join("mounts"), directory.path().join("images"));
+        let mounts = directory.path().join("mounts");
         std::fs::create_dir(&mounts).expect("a folder can be made");
-        std::fs::create_dir(&images).expect("a folder can be made");
         run(Command::new("mount").args(["-t", "tmpfs", "-o", "size=1m", "disks"]).arg(&mounts));
         run(Command::new("mount").arg("--make-shared").arg(&mounts));
-        LoopDisks { mounts, images, _directory: directory }
+        LoopDisks { mounts, directory }
     }
 
     /// Creates and mounts an empty disk.
-    pub fn disk(&self, name: &str, size_bytes: u64) -> LoopDisk {
-        LoopDisk::format(&self.images.join(name), self.mounts.join(name), size_bytes)
+    pub fn disk(&self, name: &str, format: DiskFormat, size_bytes: u64) -> LoopDisk {
+        LoopDisk::create(self.mounts.join(name), format, size_bytes)
     }
 
     /// A directory that is not on any of the disks, so that no power cut affects it.
     pub fn outside(&self) -> &Path {
-        &self.images
+        self.directory.path()
     }
 }
 

@@ -2,11 +2,12 @@
 //! boot id.
 
 mod boot;
-mod freeze;
+mod drive;
+mod fuse;
 mod loop_disk;
 mod loop_disks;
 
 pub use boot::Boot;
-pub use freeze::{freeze, thread_state};
-pub use loop_disk::LoopDisk;
+pub use drive::Drive;
+pub use loop_disk::{DiskFormat, LoopDisk};
 pub use loop_disks::LoopDisks;
