@@ -57,7 +57,12 @@ impl<'a> Line<'a> {
         let (range, flushed) = self.text("log").split_once('/').expect("log=start..end/flushed");
         let (start, end) = range.split_once("..").expect("log=start..end/flushed");
         let number = |text: &str| text.parse().expect("an offset");
-        LogPosition { start: number(start), end: number(end), flushed: number(flushed) }
+        LogPosition {
+            start: number(start),
+            end: number(end),
+            flushed: number(flushed),
+            flush_target: self.number_or("flush-target", 0),
+        }
     }
 
     /// Parses the value of `key`, which is either `epoch:offset` or `none`.
@@ -222,7 +227,10 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
     let partition_epoch = PartitionEpoch(line.number_or("on", 0) as i32);
     let on_response = |response| Some(LeaderEvent::IsrResponse { partition_epoch, response });
     match line.verb {
-        "append" => Some(LeaderEvent::Appended { log_end_offset: line.words[0].parse().expect("an offset") }),
+        "append" => Some(LeaderEvent::Appended {
+            log_end_offset: line.words[0].parse().expect("an offset"),
+            needs_flush: line.words.contains(&"needs-flush"),
+        }),
         "flush" => Some(LeaderEvent::Flushed { flushed_offset: line.words[0].parse().expect("an offset") }),
         "tick" => Some(LeaderEvent::Tick),
         "view" => Some(LeaderEvent::ViewChanged(line.view())),
@@ -247,6 +255,7 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
                 last_epoch: LeaderEpoch(line.number("last") as i32),
                 flushed_offset: line.number_or("flushed", line.number("end")),
                 log_start_offset: line.number_or("own-start", 0),
+                supports_flush_target: !line.words.contains(&"old-release"),
             },
             log_start_offset: line.number_or("start", 0),
             epoch_end: line.epoch_end("known"),

@@ -35,6 +35,7 @@ use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directories, Directory, FetchStream};
 use crate::requests::unavailable::ReplicaUnavailable;
+use crate::requests::waiters::await_outcome;
 use crate::startup::replicas::FoundReplicas;
 use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::{
@@ -255,15 +256,22 @@ impl ReplicaManager {
     ) -> impl Future<Output = Result<(), AppendError>> + Send + use<> {
         let partition = self.replica(at).map_err(AppendError::from);
         let waiting = partition.and_then(|partition| partition.wait_for_commit(leader_epoch, last_offset));
-        async move {
-            let Some(waiting) = waiting? else { return Ok(()) };
-            match tokio::time::timeout_at(deadline, waiting).await {
-                Ok(Ok(outcome)) => outcome,
-                // The replica was closed and dropped its waiters.
-                Ok(Err(_)) => Err(AppendError::NotLeaderOrFollower),
-                Err(_) => Err(AppendError::TimedOut),
-            }
-        }
+        await_outcome(waiting, deadline)
+    }
+
+    /// Completes when this leader has flushed an appended batch, regardless of the followers.
+    ///
+    /// # Errors
+    /// The batch may still be committed after any error.
+    pub fn await_flush(
+        &self,
+        at: TopicIdPartition,
+        appended: Appended,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<(), AppendError>> + Send + use<> {
+        let partition = self.replica(at).map_err(AppendError::from);
+        let waiting = partition.and_then(|it| it.wait_for_flush(appended.leader_epoch, appended.last_offset));
+        await_outcome(waiting, deadline)
     }
 
     /// Deletes the records below an offset on this broker, or below the high watermark if the offset is -1 (KIP-107).

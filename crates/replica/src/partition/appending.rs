@@ -101,6 +101,10 @@ impl Partition {
             Err(error) => return Err(self.append_failed(error, certainty)),
         };
         let (first, last) = info.duplicate_of.unwrap_or((info.first_offset, info.last_offset));
+        let needs_flush = info.duplicate_of.is_none() && self.needs_flush(&state, &info);
+        if needs_flush {
+            state.raise_flush_target(last + 1);
+        }
         let appended = Appended {
             base_offset: first,
             last_offset: last,
@@ -108,20 +112,21 @@ impl Partition {
             log_start_offset: state.start(),
             leader_epoch: epoch,
             duplicate: info.duplicate_of.is_some(),
+            needs_flush: last < state.flush_target(),
         };
         if !appended.duplicate {
             let log_end_offset = state.log.log_end_offset();
             if acks != Acks::All {
                 state.acked_end = log_end_offset;
             }
-            self.step_leader(&mut state, LeaderEvent::Appended { log_end_offset });
+            self.step_leader(&mut state, LeaderEvent::Appended { log_end_offset, needs_flush });
             if let Role::Leader(leader) = &state.role {
                 for (key, send_stream) in &leader.subscribers {
                     send_stream.on_append(key.subscription, info.appended_bytes);
                 }
             }
-            // With acks=all the flush is urgent, because the producer's response may depend on it.
-            let urgency = if acks == Acks::All { FlushUrgency::Urgent } else { FlushUrgency::Delayed };
+            // The flush is urgent if the producer's response may depend on it.
+            let urgency = if acks == Acks::All || needs_flush { FlushUrgency::Urgent } else { FlushUrgency::Delayed };
             self.flush_in_time(state, now, urgency);
         }
         Ok(appended)

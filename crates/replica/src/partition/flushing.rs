@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use parking_lot::MutexGuard;
 use raftsman_log::dir::CheckpointEntry;
 use raftsman_log::{FlushTicket, GroupTicket, JournalCommit, JournalTicket, Log, LogError};
-use raftsman_replication::{Durability, FollowerEvent, LeaderEvent};
+use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
@@ -124,7 +124,7 @@ impl Partition {
             // rotation flushes only current replicas, so it would discard a future replica's entries without flushing
             // them.
             (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
-            (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
+            (true, _) => Some((state.log.begin_group_flush()?, state.is_flush_awaited())),
         }
     }
 
@@ -210,7 +210,10 @@ impl Partition {
         let flushed_offset = state.position().flushed;
         match &state.role {
             Role::Idle => {}
-            Role::Leader(_) => self.step_leader(state, LeaderEvent::Flushed { flushed_offset }),
+            Role::Leader(_) => {
+                self.step_leader(state, LeaderEvent::Flushed { flushed_offset });
+                self.flush_waiters.lock().complete_committed(flushed_offset);
+            }
             Role::Follower(_) => self.step_follower(state, FollowerEvent::Flushed { flushed_offset }, None),
         }
     }

@@ -107,6 +107,7 @@ impl Partition {
             log_start_offset: data.log_start_offset,
         };
         self.step_follower(&mut state, event, Some(data.records));
+        state.raise_flush_target(data.flush_target);
         let waits = matches!(&state.role, Role::Follower(follower) if follower.machine.waits());
         let now = self.core.wall_time();
         // The flush is always urgent, because a follower cannot tell whether a producer is waiting for its ack.
@@ -393,6 +394,9 @@ impl Partition {
             Ok(()) => self.report_corrupt_segments(&state.log),
         }
         state.cuts += 1;
+        // The truncation may have invalidated the flush that began with this leader epoch. The leader may be waiting for
+        // it, and sends its flush target only with records.
+        state.raise_flush_target(Offset::MAX);
         let log = state.position();
         // An emptied log gets the leader's batches, which may be compacted differently.
         state.swaps += u64::from(log.start == log.end);

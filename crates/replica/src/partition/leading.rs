@@ -69,6 +69,8 @@ impl Partition {
             follower_silence: 2 * self.core.config.session_timeout,
             ..Default::default()
         };
+        // A rewind may have left the target beyond the log end.
+        state.flush_target = state.flush_target();
         let position = state.position();
         let high_watermark = state.high_watermark;
         let mut effects = Vec::new();

@@ -15,6 +15,7 @@ mod consumer_view;
 pub(crate) mod core;
 mod current_directory;
 mod deleting;
+mod flush_target;
 mod flushing;
 mod following;
 mod inspection;
@@ -30,7 +31,7 @@ pub(crate) mod remote;
 mod repairing;
 mod scrubbing;
 mod sending;
-mod serving;
+pub(crate) mod serving;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -77,6 +78,8 @@ pub(crate) struct Partition {
     /// Requests that wait for a commit. Kept outside `state`, so that they can be failed even while a blocked
     /// write holds the state's lock.
     commits: Mutex<CommitWaiters>,
+    /// Requests with acks=1 that wait for this leader's flush.
+    flush_waiters: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
     write_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
@@ -113,6 +116,8 @@ struct ReplicaState {
     leaders_replicated_offset: Offset,
     /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
     acked_end: Offset,
+    /// See [`flush_target`]. It is not stored, so it starts at the end of an opened log.
+    flush_target: Offset,
     /// A metadata update that switches this leader's durability to `Written`, postponed until the records that are
     /// buffered in memory have been written to the log files.
     pending_view: Option<Box<LeadershipView>>,
@@ -191,6 +196,7 @@ impl Partition {
             state: WatchedMutex::new(
                 ReplicaState {
                     leaders_replicated_offset: 0,
+                    flush_target: log.log_end_offset(),
                     log,
                     role: Role::Idle,
                     leader_epoch: LeaderEpoch::NONE,
@@ -217,6 +223,7 @@ impl Partition {
                 activity,
             ),
             commits: Mutex::default(),
+            flush_waiters: Mutex::default(),
             flush_queued: AtomicBool::new(false),
             write_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
@@ -297,6 +304,7 @@ impl Partition {
     /// write may hold the replica's lock, so this function never waits for the lock.
     pub fn fail_waiters(&self) {
         self.commits.lock().fail(&AppendError::NotLeaderOrFollower);
+        self.flush_waiters.lock().fail(&AppendError::NotLeaderOrFollower);
         if let Some(mut state) = self.state.try_lock() {
             state.deletions.fail(&AppendError::NotLeaderOrFollower);
             state.readers.wake();
@@ -405,6 +413,7 @@ impl Partition {
             Role::Follower(follower) => follower.stream.remove(self.at),
         }
         self.commits.lock().fail(error);
+        self.flush_waiters.lock().fail(error);
         state.deletions.fail(error);
         state.readers.wake();
     }
@@ -414,7 +423,7 @@ impl ReplicaState {
     /// Whether the log should be flushed now. It should if acknowledgements wait for a flush, if the topic's flush
     /// settings require one, or if too many files are open because unflushed logs cannot close theirs.
     fn wants_flush(&mut self, now: WallTime) -> bool {
-        let is_awaited = self.durability() == Durability::Flushed || self.has_unwritten_records();
+        let is_awaited = self.is_flush_awaited() || self.has_unwritten_records();
         is_awaited || self.log.flush_is_due(now) || self.log.wants_files_flushed()
     }
 
@@ -437,6 +446,7 @@ impl ReplicaState {
             start: self.log.log_start_offset(),
             end: self.log.log_end_offset(),
             flushed: self.held_flushes.map_or(flushed, |held| flushed.min(held.upto)),
+            flush_target: self.flush_target(),
         }
     }
 

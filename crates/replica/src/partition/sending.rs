@@ -101,6 +101,7 @@ impl StreamedReplica for Partition {
                     high_watermark: state.high_watermark,
                     log_start_offset: state.log.log_start_offset(),
                     replicated_offset: leader.machine.replicated_offset(),
+                    flush_target: state.flush_target(),
                     more: read.next_offset < end,
                     can_wait: limit.can_wait,
                     records,

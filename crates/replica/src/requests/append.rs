@@ -41,6 +41,8 @@ pub struct Appended {
     pub leader_epoch: LeaderEpoch,
     /// Whether the log had this batch already, so that nothing was written (KIP-98).
     pub duplicate: bool,
+    /// Whether even a request with acks=1 has to [wait for the flush](crate::ReplicaManager::await_flush).
+    pub needs_flush: bool,
 }
 
 /// Why records were not appended or not committed.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use raftsman_types::Offset;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 
 use crate::AppendError;
 use crate::wakes::{run_soon, wake_soon};
@@ -54,6 +55,20 @@ impl CommitWaiters {
         for (_, waiter) in self.waiting.drain(..) {
             let _ = waiter.send(Err(error.clone()));
         }
+    }
+}
+
+/// Waits for a receiver from [`CommitWaiters::wait`], if there is one.
+pub(crate) async fn await_outcome(
+    waiting: Result<Option<oneshot::Receiver<CommitOutcome>>, AppendError>,
+    deadline: Instant,
+) -> CommitOutcome {
+    let Some(waiting) = waiting? else { return Ok(()) };
+    match tokio::time::timeout_at(deadline, waiting).await {
+        Ok(Ok(outcome)) => outcome,
+        // The replica was closed and dropped its waiters.
+        Ok(Err(_)) => Err(AppendError::NotLeaderOrFollower),
+        Err(_) => Err(AppendError::TimedOut),
     }
 }
 

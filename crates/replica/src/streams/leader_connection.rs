@@ -95,6 +95,7 @@ impl LeaderConnection {
             last_epoch: LeaderEpoch(subscribe.last_epoch),
             flushed_offset: subscribe.flushed_offset,
             log_start_offset: subscribe.log_start_offset,
+            supports_flush_target: subscribe.supports_flush_target,
         };
         if subscribe.throttled {
             send_stream.begin_throttled(subscribe.subscription);

@@ -158,6 +158,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
             log_start_offset,
             throttled,
             last_batch,
+            supports_flush_target: true,
         });
         if throttled {
             state.throttled.throttle(subscription);

@@ -69,6 +69,7 @@ pub(crate) struct FollowerRecords {
     pub high_watermark: Offset,
     pub log_start_offset: Offset,
     pub replicated_offset: Offset,
+    pub flush_target: Offset,
     pub more: bool,
     /// Whether these records are catch-up traffic, which no producer is waiting for.
     pub can_wait: bool,

@@ -378,6 +378,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
                 high_watermark: piece.high_watermark,
                 log_start_offset: piece.log_start_offset,
                 replicated_offset: piece.replicated_offset,
+                flush_target: piece.flush_target,
             });
         }
     }

@@ -77,6 +77,7 @@ impl StreamedReplica for EndlessBacklog {
             high_watermark: 0,
             log_start_offset: 0,
             replicated_offset: 0,
+            flush_target: 0,
             more: true,
             can_wait: true,
         }))

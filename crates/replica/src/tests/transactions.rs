@@ -1,5 +1,7 @@
+use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_metadata::ConfigResource;
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId};
 use tokio::time::Instant;
@@ -110,4 +112,21 @@ fn markers_of_replaced_coordinators_are_rejected() {
     assert_eq!(end(&cluster, 2, 7, Epochs::Same), Err(ErrorCode::InvalidProducerEpoch));
     assert_eq!(last_stable_offset(&cluster), 2);
     end(&cluster, 3, 8, Epochs::Same).expect("ended by the new coordinator");
+}
+
+#[test]
+fn all_replicas_of_a_written_topic_flush_a_transaction_before_it_is_acknowledged() {
+    let cluster = Cluster::configured(2, 2, |config| config.checkpoint_interval = Duration::from_secs(3600));
+    cluster.controller.change(|image| {
+        let settings = [("durability".into(), "written".into())];
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
+    });
+    let flushed = || [1, 2].map(|id| cluster.state(id).flushed_offset);
+    append(&cluster, (0, 0), status(&cluster, 0), Epochs::Same).expect("appended");
+    let retry = append(&cluster, (0, 0), status(&cluster, 0), Epochs::Same).expect("a duplicate");
+    cluster.committed(1, retry, Duration::from_secs(60)).expect("committed");
+    assert_eq!(flushed(), [1, 1]);
+    end(&cluster, 0, 0, Epochs::Same).expect("ended");
+    assert_eq!(flushed(), [2, 2]);
+    assert!(!cluster.produce(1, Acks::All, &["outside a transaction"]).expect("committed").needs_flush);
 }

@@ -122,6 +122,7 @@ mod tests {
             last_epoch: LeaderEpoch::NONE,
             flushed_offset: 0,
             log_start_offset: 0,
+            supports_flush_target: true,
         };
         step(leader, LeaderEvent::Subscribed { request, log_start_offset: 0, epoch_end: None, gap_end: None });
     }

@@ -62,6 +62,9 @@ pub struct SubscribeRequest {
     pub flushed_offset: Offset,
     /// The follower's durable log start offset, which it would recover after a crash.
     pub log_start_offset: Offset,
+    /// Whether the follower flushes up to the leader's flush target. Releases before 0.5.0 flush a `written` topic only
+    /// every few seconds, so the leader does not wait for that.
+    pub supports_flush_target: bool,
 }
 
 /// The controller's response to an [`IsrProposal`](super::IsrProposal).
@@ -89,6 +92,8 @@ pub enum LeaderEvent {
     Appended {
         /// The offset after the last record.
         log_end_offset: Offset,
+        /// Whether the records raise the [flush target](crate::LogPosition::flush_target) to `log_end_offset`.
+        needs_flush: bool,
     },
     /// All records below `flushed_offset` are on the leader's disk.
     Flushed {

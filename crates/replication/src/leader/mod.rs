@@ -181,7 +181,9 @@ impl Leader {
     /// Processes an event and appends its effects to `effects`.
     pub fn step(&mut self, now: MonotonicTime, event: LeaderEvent, effects: &mut Vec<LeaderEffect>) {
         match event {
-            LeaderEvent::Appended { log_end_offset } => self.on_append(now, log_end_offset, effects),
+            LeaderEvent::Appended { log_end_offset, needs_flush } => {
+                self.on_append(now, log_end_offset, needs_flush, effects)
+            }
             LeaderEvent::Flushed { flushed_offset } => self.on_flush(now, flushed_offset, effects),
             LeaderEvent::Subscribed { request, log_start_offset, epoch_end, gap_end } => {
                 self.log.start = log_start_offset;
@@ -228,10 +230,20 @@ impl Leader {
         }
     }
 
-    fn on_append(&mut self, now: MonotonicTime, log_end_offset: Offset, effects: &mut Vec<LeaderEffect>) {
+    fn on_append(
+        &mut self,
+        now: MonotonicTime,
+        log_end_offset: Offset,
+        needs_flush: bool,
+        effects: &mut Vec<LeaderEffect>,
+    ) {
         assert!(log_end_offset >= self.log.end, "a leader's log only grows: {} to {log_end_offset}", self.log.end);
         self.observe_followers(now);
         self.log.end = log_end_offset;
+        if needs_flush {
+            self.log.flush_target = log_end_offset;
+            self.replicas.iter_mut().filter_map(|r| r.flush_target.as_mut()).for_each(|to| *to = log_end_offset);
+        }
         if self.durability == Durability::Written {
             self.advance_high_watermark(now, effects);
         }
@@ -282,7 +294,9 @@ impl Leader {
         }
         let durability = self.durability;
         let log_end = self.log.end;
+        let flush_target = request.supports_flush_target.then_some(self.log.flush_target);
         let Some(replica) = self.replica_mut(key.broker) else { return };
+        replica.flush_target = flush_target;
         if request.log_end_offset == log_start_offset {
             replica.began_empty_in = Some(key.broker_epoch);
         }
@@ -416,11 +430,7 @@ impl Leader {
     /// Returns the in-sync followers whose logs start at or below `offset` and end at or above it.
     pub fn followers_with(&self, offset: Offset) -> impl Iterator<Item = BrokerId> + '_ {
         let in_sync = self.replicas.iter().filter(|r| r.broker != self.me && self.isr.committed().contains(&r.broker));
-        let with_offset = in_sync.filter(move |replica| {
-            replica.log_start().is_some_and(|start| start <= offset)
-                && replica.stored_offset(Durability::Written).is_some_and(|end| end >= offset)
-        });
-        with_offset.map(|replica| replica.broker)
+        in_sync.filter(move |replica| replica.reaches(offset)).map(|replica| replica.broker)
     }
 
     /// Whether the high watermark, and therefore acks=all requests, wait for the replica on `broker`.

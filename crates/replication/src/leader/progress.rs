@@ -24,6 +24,8 @@ pub(super) struct ReplicaProgress {
     pub probed_before: Option<MonotonicTime>,
     /// The offsets that the replica acked in this leader epoch, and under which broker epoch.
     acked: Option<AckedOffsets>,
+    /// The leader's flush target, or `None` if the replica's release does not support one.
+    pub flush_target: Option<Offset>,
     /// When the replica's acknowledged offset last reached the leader's log end offset.
     last_caught_up: Option<MonotonicTime>,
     /// The replica's stored offset, and when that offset last changed or was at the leader's log end.
@@ -88,6 +90,7 @@ impl ReplicaProgress {
             newest: None,
             probed_before: None,
             acked: None,
+            flush_target: None,
             last_caught_up: None,
             last_progress: None,
             has_lost_stream: false,
@@ -139,14 +142,16 @@ impl ReplicaProgress {
         }
     }
 
-    /// Returns the replica's written or flushed offset, depending on `durability`. `None` if the replica has
+    /// Returns the offset up to which the replica's records count as stored. `None` if the replica has
     /// not reported under its current broker epoch.
     pub fn stored_offset(&self, durability: Durability) -> Option<Offset> {
         let acked = self.acked.filter(|a| a.broker_epoch == self.broker_epoch)?;
-        Some(match durability {
-            Durability::Written => acked.written,
-            Durability::Flushed => acked.flushed,
-        })
+        Some(durability.stored_offset(acked.written, acked.flushed, self.flush_target.unwrap_or(0)))
+    }
+
+    /// Whether the replica's log starts at or below `offset`, and ends at or above it.
+    pub fn reaches(&self, offset: Offset) -> bool {
+        self.acked.is_some_and(|a| a.broker_epoch == self.broker_epoch && (a.log_start..=a.written).contains(&offset))
     }
 
     /// Returns when this leader sent the last liveness probe that the replica has responded to. The response proves

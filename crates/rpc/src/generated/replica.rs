@@ -135,6 +135,9 @@ pub struct Subscribe {
     /// has changed that batch.
     #[prost(message, optional, tag = "10")]
     pub last_batch: ::core::option::Option<BatchIdentity>,
+    /// The follower acts on Data.flush_target. Releases before 0.5.0 do not.
+    #[prost(bool, tag = "11")]
+    pub supports_flush_target: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BatchIdentity {
@@ -198,6 +201,9 @@ pub struct Data {
     /// markers there.
     #[prost(int64, tag = "7")]
     pub replicated_offset: i64,
+    /// The leader waits until the records below are flushed, whatever the topic's durability.
+    #[prost(int64, tag = "8")]
+    pub flush_target: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubscriptionState {

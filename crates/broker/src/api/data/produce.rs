@@ -104,9 +104,9 @@ pub async fn handle(
     note_new_producer(ctx, &topics);
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
-    if acks == Some(Acks::All) || is_leader_stopping {
+    if let Some(acks @ (Acks::Leader | Acks::All)) = acks {
         for topic in &mut topics {
-            await_commits(ctx, topic, is_leader_stopping, deadline).await;
+            await_storage(ctx, topic, acks, is_leader_stopping, deadline).await;
         }
     }
     if acks == Some(Acks::None) {
@@ -289,14 +289,21 @@ fn append_in_order(
     outcome
 }
 
-async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: bool, deadline: Instant) {
+/// Waits for the flush or the commit that each partition's response depends on.
+async fn await_storage(ctx: &Context, topic: &mut Topic, acks: Acks, is_leader_stopping: bool, deadline: Instant) {
     for i in 0..topic.appends.len() {
         let append = &topic.appends[i];
         let at = append.at;
         let batch = append.batch;
         let Ok(appended) = append.outcome else { continue };
-        let committed = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
-        if let Err(error) = committed.await {
+        let mut stored = Ok(());
+        if acks == Acks::Leader && appended.needs_flush {
+            stored = ctx.state.replicas.await_flush(at, appended, deadline).await;
+        }
+        if stored.is_ok() && (acks == Acks::All || is_leader_stopping) {
+            stored = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline).await;
+        }
+        if let Err(error) = stored {
             // An acks=1 write waits for its commit only because the broker is stopping. Do not fail it for having too
             // few in-sync replicas, because `min.insync.replicas` does not apply to acks=1.
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {

@@ -191,7 +191,7 @@ impl SoleBroker {
     pub async fn produce(&self, records: impl Into<Bytes>, version: i16) -> PartitionProduceResponse {
         let data = PartitionProduceData { index: 0, records: Some(Records::from(records.into())) };
         let topic = TopicProduceData { name: Str::from(TOPIC), topic_id: AT.topic_id.0, partition_data: vec![data] };
-        let request = ProduceRequest { acks: 1, timeout_ms: 1000, topic_data: vec![topic], ..Default::default() };
+        let request = ProduceRequest { acks: 1, timeout_ms: 60_000, topic_data: vec![topic], ..Default::default() };
         self.broker.ask(&request, version).await.unwrap().responses.remove(0).partition_responses.remove(0)
     }
 

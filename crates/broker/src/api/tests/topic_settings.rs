@@ -230,6 +230,17 @@ async fn retention_bytes_and_ms() {
 }
 
 #[tokio::test]
+async fn flush_messages_1_syncs_before_the_response_even_with_acks_1() {
+    for durability in ["written", "flushed"] {
+        let sole = SoleBroker::new(&[("durability", durability), ("flush.messages", "1")]);
+        for end in 1..=10 {
+            assert_eq!(sole.produce(batch(Compression::None, &["a"]), 9).await.error_code, 0);
+            assert_eq!(sole.broker.state.replicas.partition_state(AT).unwrap().flushed_offset, end, "{durability}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn flush_messages_and_ms() {
     // With `durability=written`, only the flush settings cause a flush. Checkpoints also flush, but are rare in these
     // tests.

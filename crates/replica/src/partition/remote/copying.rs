@@ -327,6 +327,8 @@ impl Leader for CopyingLeader {
             for batch in split_batches(batches, false) {
                 let batch = batch.map_err(local)?.into_bytes();
                 state.log.append_catching_up(batch, Offset::MAX, partition.core.wall_time()).map_err(local)?;
+                // Restored batches may belong to transactions.
+                state.raise_flush_target(Offset::MAX);
             }
             Ok(())
         })
