@@ -9,6 +9,7 @@ use raftsman_testkit::power::{DiskFormat, LoopDisk, LoopDisks};
 use raftsman_testkit::{Need, WAIT_TIMEOUT, require, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use rustix::fs::{IFlags, ioctl_getflags};
 
 use super::{survival_probability, trial_count};
 
@@ -51,6 +52,9 @@ fn trial(program: &Path, number: usize) -> Result<(), String> {
         return Err(format!("trial {number}: the writer ended: {}", String::from_utf8_lossy(&output.stdout)));
     }
     disk.power_on();
+    // Few cuts show that sled's writes were reordered, so the attribute that prevents it is checked too.
+    let data = std::fs::File::open(disk.path().join("metadata/store/db")).expect("the store was synced");
+    assert!(ioctl_getflags(data).expect("ext4 has attributes").contains(IFlags::SYNC), "sled's writes are not ordered");
     let reader = part(program, "read", &disk.path().join("metadata"), &acks).output().expect("it can be started");
     let printed = String::from_utf8_lossy(&reader.stdout);
     let found = printed.lines().find_map(|line| line.find("acknowledged").map(|at| &line[at..]));

@@ -7,6 +7,7 @@ mod flush_marker;
 mod group_commit;
 #[cfg(test)]
 mod memory_store;
+mod platform;
 mod recovery;
 mod sealed;
 mod sled_store;

@@ -13,6 +13,7 @@ use rustix::fs::SeekFrom;
 use rustix::io::Errno;
 
 use super::corruption::read_media;
+use super::platform::set_synchronous;
 
 const CHUNK_BYTES: usize = 128 << 10;
 
@@ -58,6 +59,8 @@ fn prepare_directory(directory: &Path) -> io::Result<()> {
 
 fn rewrite(path: &Path) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(path)?;
+    // One sync at the end is much faster than one for each chunk.
+    set_synchronous(&file, false)?;
     let length = file.metadata()?.len();
     let mut buffer = vec![0; CHUNK_BYTES];
     for start in (0..length).step_by(CHUNK_BYTES) {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use super::corruption::corruption;
 use super::flush_marker::{self, FlushMarker};
-use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write, recovery};
+use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write, platform, recovery};
 
 /// The size of sled's page cache. A small cache is enough, because the Raft log is purged after each snapshot, and most
 /// entries are read right after they are written.
@@ -67,6 +67,7 @@ impl SledStore {
             path: path.to_owned(),
             directory_changed: Mutex::new(None),
         };
+        platform::set_synchronous(&store.data, true)?;
         // sled writes `conf` when it creates the store, but never flushes the file.
         File::open(path.join("conf"))?.sync_all()?;
         store.sync()?;
