@@ -116,11 +116,8 @@ enum Alone {
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
     Versus(Box<versus::Options>),
-    /// Longest write pause and controller elections while a network fault or a full disk lasts; needs root
-    NetworkFaults {
-        /// By default all of them
-        faults: Vec<network_faults::Fault>,
-    },
+    /// Longest pause of librdkafka and Java applications under network faults, kills and restarts; needs root
+    NetworkFaults(network_faults::Options),
     /// Rebalances of a large consumer group, next to Apache Kafka
     Groups {
         #[arg(default_value_t = 100, value_parser = count().range(2..))]
@@ -242,7 +239,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Trickle { other } => trickle::run(&other),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
-        Alone::NetworkFaults { faults } => network_faults::run(&faults),
+        Alone::NetworkFaults(options) => network_faults::run(&options),
         Alone::Groups { members } => groups::run(members),
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),

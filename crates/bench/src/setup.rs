@@ -71,7 +71,7 @@ pub fn wait_until_in_sync(cluster: &ProcessCluster, topic: &str) -> Result {
     })
 }
 
-fn wait_slowly(what: &str, condition: impl Fn() -> bool) -> Result {
+pub fn wait_slowly(what: &str, condition: impl Fn() -> bool) -> Result {
     Ok(try_wait_until(what, READY_WITHIN, || {
         let is_met = condition();
         if !is_met {

@@ -64,11 +64,6 @@ impl SteadyProducer {
         Ok(self.acks.recv_timeout(at_most).map_err(|error| format!("no ack within {at_most:?}: {error}"))?)
     }
 
-    /// The acks that have arrived and were not returned yet.
-    pub fn take_acks(&self) -> impl Iterator<Item = Ack> {
-        self.acks.try_iter()
-    }
-
     /// For each partition, the milliseconds from `since` to the first ack of a record that was sent
     /// after `since`.
     pub fn first_acks_after(&self, since: f64, mut partitions: Vec<i32>) -> Result<Vec<f64>> {

@@ -1,189 +1,194 @@
-//! Keeps a fault in place on three nodes, and measures the longest write pause of any partition and the number of
-//! controller elections. Each fault gets a new cluster.
+//! Measures the longest pause of ordinary applications on librdkafka and on the Java clients while a fault lasts.
+//!
+//! Each measurement gets a new [`Cluster`] and a new [`Workload`]. [`progress`] defines what a pause is.
 
-mod probe;
+mod applications;
+mod cluster;
+mod fault;
+mod feeder;
+mod progress;
+mod workload;
 
-use std::fs::File;
-use std::io::{self, Read};
-use std::thread::sleep;
-use std::time::Duration;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
-use clap::ValueEnum;
-use raftsman_testkit::{
-    ClusterOptions, ENDS_WITH_PARENT, Need, NodeNetwork, ProcessCluster, ProcessNode, WAIT_TIMEOUT, java, python,
-};
+use clap::{Args, ValueEnum, value_parser};
+use raftsman_testkit::{Need, apache_kafka, target};
 
-use self::probe::Probe;
+use self::applications::{Application, Client, Program};
+use self::cluster::Cluster;
+use self::fault::Fault;
+use self::feeder::Feeder;
+use self::workload::Workload;
 use crate::meter::monotonic_ms;
 use crate::report::{Result, figure};
-use crate::steady::{Ack, SteadyProducer, TOPIC};
 
-/// Each node leads one partition.
-const PARTITIONS: i32 = 3;
-const SMALL_DISK_NODE: i32 = 3;
-/// What remains free on a full disk. It is less than the reserve that clients may not fill.
-const FREE_BYTES: u64 = 8 << 20;
+/// How long the applications work before the fault.
+const WARM_UP: Duration = Duration::from_secs(3);
 
-/// The producers that wait for a lost host: the name, the settings and the aim.
-const CLIENTS: [(&str, &str, &str); 5] = [
-    ("librdkafka, defaults", "enable.idempotence=false", ""),
-    ("librdkafka, idempotent", "", "15 s"),
-    ("librdkafka, idempotent and tuned", "socket.timeout.ms=5000 topic.metadata.refresh.interval.ms=5000", ""),
-    ("Java, defaults", "", ""),
-    ("Java, tuned", "request.timeout.ms=5000", ""),
-];
+#[derive(Args)]
+pub struct Options {
+    /// By default all of them
+    faults: Vec<Fault>,
+    /// By default both
+    #[arg(long, value_delimiter = ',')]
+    clients: Vec<Client>,
+    /// By default all that apply to the fault
+    #[arg(long, value_delimiter = ',')]
+    applications: Vec<Application>,
+    /// The partition counts of the applications' topics; each gets its own cluster
+    #[arg(long, value_delimiter = ',', default_value = "1,12", value_parser = value_parser!(i32).range(1..=100))]
+    partitions: Vec<i32>,
+    /// The environment variable RAFTSMAN_BINARY selects another build of Raftsman
+    #[arg(long, value_delimiter = ',', default_value = "raftsman")]
+    systems: Vec<System>,
+    /// Independent copies of each application, of which the worst is reported
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u32).range(1..=50))]
+    copies: u32,
+    /// Measure the pauses that begin up to this long after the fault
+    #[arg(long, default_value_t = 30, value_parser = value_parser!(u32).range(1..))]
+    seconds: u32,
+    /// How much longer to wait for those pauses to end
+    #[arg(long, default_value_t = 90, value_parser = value_parser!(u64).range(5..))]
+    timeout_seconds: u64,
+    /// Where to keep the logs of clients and nodes
+    #[arg(long, default_value_os_t = target().join("network-faults"))]
+    logs: PathBuf,
+    /// Make the clients log every request
+    #[arg(long)]
+    debug_clients: bool,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Fault {
-    ControllerPort,
-    CutLink,
-    UnreachableBroker,
-    ReturningBroker,
-    FullDisk,
-    FlappingStandby,
-    LostHost,
+enum System {
+    Raftsman,
+    Kafka,
 }
 
-impl Fault {
-    /// The description, the aim, and the seconds for which the measurement continues after [`inject`].
-    fn row(self) -> (&'static str, &'static str, u64) {
-        match self {
-            Fault::ControllerPort => ("the active controller's port is blocked", "5 s", 12),
-            Fault::CutLink => ("one link between two brokers is cut", "5 s", 12),
-            Fault::UnreachableBroker => ("a broker sends heartbeats, but nobody reaches it", "5 s", 12),
-            // A restarted broker would get its leaderships back after 10 s.
-            Fault::ReturningBroker => ("a broker restarts, and nobody reaches it", "no pause", 20),
-            Fault::FullDisk => ("a leader's disk is full", "5 s", 15),
-            Fault::FlappingStandby => ("a standby's link flaps six times", "no election", 0),
-            // The slowest client waits for 60 s.
-            Fault::LostHost => ("a host loses power", "", 65),
-        }
-    }
-}
-
-pub fn run(faults: &[Fault]) -> Result {
+pub fn run(options: &Options) -> Result {
     Need::Root.provide()?;
-    let faults = if faults.is_empty() { Fault::value_variants() } else { faults };
-    faults.iter().copied().try_for_each(measure)
-}
-
-fn measure(fault: Fault) -> Result {
-    let mut cluster = start(fault)?;
-    let clients = if fault == Fault::LostHost { &CLIENTS[..] } else { &[] };
-    let producers = clients.iter().map(|(name, settings, _)| start_producer(&cluster, name, settings));
-    let producers = producers.collect::<Result<Vec<_>>>()?;
-    let probe = Probe::start(&cluster)?;
-    if cluster.tools().describe(TOPIC)?.iter().any(|partition| partition.leader != Some(partition.index + 1)) {
-        return Err("a leadership moved before the fault: the machine is too busy".into());
-    }
-    let active = cluster.tools().active_controller()?;
-    let (what, aim, seconds) = fault.row();
-    let (elections, from_ms) = (cluster.controller_elections(), monotonic_ms());
-    inject(fault, &mut cluster, active)?;
-    sleep(Duration::from_secs(seconds));
-    let (to_ms, elections) = (monotonic_ms(), cluster.controller_elections() - elections);
-    figure(what, format!("{}, elections: {elections}", longest_pause(probe.acks.try_iter(), from_ms, to_ms)), aim);
-    for ((name, _, aim), producer) in clients.iter().zip(producers) {
-        figure(&format!("  {name}"), longest_pause(producer.take_acks(), from_ms, to_ms), aim);
-        producer.stop()?;
-    }
-    Ok(())
-}
-
-fn start(fault: Fault) -> Result<ProcessCluster> {
-    let has_network = fault != Fault::FullDisk;
-    let options = ClusterOptions { has_network, ends_with_thread: true, ..ClusterOptions::new(3, &[]) };
-    let mut cluster = ProcessCluster::prepare(&options);
-    if fault == Fault::FullDisk {
-        use_small_disk(cluster.node(SMALL_DISK_NODE))?;
-    }
-    cluster.start_nodes();
-    cluster
-        .tools()
-        .run("kafka-topics", &["--create", "--topic", TOPIC, "--replica-assignment", "1:2:3,2:3:1,3:1:2"])?;
-    cluster.tools().wait_until_in_sync(TOPIC, 3);
-    Ok(cluster)
-}
-
-fn start_producer(cluster: &ProcessCluster, name: &str, settings: &str) -> Result<SteadyProducer> {
-    Need::Python.provide()?;
-    let mut command =
-        if name.starts_with("Java") { java("bench", "Steady", "-Xmx128m")? } else { python("bench/steady.py") };
-    command.args([&cluster.bootstrap_servers(), TOPIC, &PARTITIONS.to_string(), "50"]);
-    // The clients log every timeout.
-    command.args(settings.split_whitespace()).stderr(std::process::Stdio::null());
-    SteadyProducer::spawn(command, PARTITIONS)
-}
-
-fn inject(fault: Fault, cluster: &mut ProcessCluster, active: i32) -> Result {
-    let standby = active % 3 + 1;
-    let other = standby % 3 + 1;
-    if fault == Fault::ReturningBroker {
-        cluster.node(standby).stop(WAIT_TIMEOUT).ok_or("the broker does not stop")?;
-    }
-    let network = cluster.network.as_ref().ok_or("the cluster has no network");
-    let isolate = |network: &NodeNetwork| {
-        network.drop_clients(standby);
-        network.cut_link(standby, active);
-        network.cut_link(standby, other);
-    };
-    match fault {
-        Fault::ControllerPort => {
-            network?.block_port(standby, active, NodeNetwork::CONTROLLER_PORT);
-            network?.block_port(other, active, NodeNetwork::CONTROLLER_PORT);
-        }
-        Fault::CutLink => network?.cut_link(standby, other),
-        Fault::UnreachableBroker | Fault::ReturningBroker => {
-            network?.drop_clients(standby);
-            network?.block_port(active, standby, NodeNetwork::BROKER_PORT);
-            network?.block_port(other, standby, NodeNetwork::BROKER_PORT);
-            if fault == Fault::ReturningBroker {
-                cluster.node(standby).start();
+    let clients = BTreeSet::from_iter(selected(&options.clients));
+    let programs = clients.into_iter().map(|client| Program::prepare(client, options.debug_clients));
+    let programs = programs.collect::<Result<Vec<_>>>()?;
+    let mut failures = 0;
+    for fault in selected(&options.faults) {
+        for &partitions in &options.partitions {
+            for &system in &options.systems {
+                let trial = Trial { options, programs: &programs, fault, partitions, system };
+                if let Err(error) = trial.run() {
+                    println!("  NOT MEASURED: {error}");
+                    failures += 1;
+                }
             }
         }
-        Fault::FullDisk => fill_disk(cluster.node(SMALL_DISK_NODE))?,
-        Fault::FlappingStandby => {
-            for _ in 0..6 {
-                isolate(network?);
-                sleep(Duration::from_secs(2));
-                network?.heal();
-                sleep(Duration::from_secs(3));
+    }
+    if failures == 0 { Ok(()) } else { Err(format!("{failures} of the measurements failed").into()) }
+}
+
+fn selected<T: ValueEnum + Copy>(named: &[T]) -> impl Iterator<Item = T> {
+    if named.is_empty() { T::value_variants() } else { named }.iter().copied()
+}
+
+/// The name on the command line.
+fn name_of(value: impl ValueEnum) -> String {
+    value.to_possible_value().expect("no value is hidden").get_name().to_owned()
+}
+
+struct Trial<'a> {
+    options: &'a Options,
+    programs: &'a [Program],
+    fault: Fault,
+    partitions: i32,
+    system: System,
+}
+
+impl Trial<'_> {
+    fn run(&self) -> Result {
+        let (description, _) = self.fault.description_and_aim();
+        println!(
+            "\n{}: {description} ({}, partitions: {})",
+            name_of(self.fault),
+            name_of(self.system),
+            self.partitions
+        );
+        if self.applications().is_empty() {
+            println!("  skipped: no selected application applies to this fault");
+            return Ok(());
+        }
+        if self.system == System::Kafka && self.fault.fills_disk() {
+            println!("  skipped: the fault relies on a disk reserve, which Kafka does not have");
+            return Ok(());
+        }
+        let label = format!("{}-{}-{}", name_of(self.fault), name_of(self.system), self.partitions);
+        let logs = self.options.logs.join(format!("{}-{label}", UNIX_EPOCH.elapsed()?.as_secs()));
+        std::fs::create_dir_all(&logs)?;
+        println!("  logs: {}", logs.display());
+        self.measure(&logs)
+    }
+
+    fn measure(&self, logs: &Path) -> Result {
+        let kafka = (self.system == System::Kafka).then(apache_kafka).transpose()?;
+        let mut cluster = Cluster::start(self.fault, kafka.as_deref(), self.partitions, logs)?;
+        let mut workload = self.start_workload(&cluster, logs)?;
+        workload.wait_until_working(Duration::ZERO)?;
+        // On a small machine, the clients' startup can be enough to move a leadership.
+        cluster.wait_for_roles()?;
+        workload.wait_until_working(WARM_UP)?;
+        cluster.check_roles()?;
+        let elections_before = cluster.processes.controller_elections();
+        let start_ms = monotonic_ms();
+        let roles = format!("victim: {}\nactive controller: {}", cluster.victim(), cluster.active);
+        let times = format!("Unix time: {:.3}\nmonotonic ms: {start_ms:.0}", UNIX_EPOCH.elapsed()?.as_secs_f64());
+        cluster.inject_fault()?;
+        let window_ms = start_ms..monotonic_ms() + f64::from(self.options.seconds) * 1e3;
+        std::fs::write(logs.join("fault.txt"), format!("{roles}\n{times}\n"))?;
+        workload.observe(window_ms.end, Duration::from_secs(self.options.timeout_seconds))?;
+        self.print_outcomes(&workload, &window_ms);
+        if self.system == System::Raftsman {
+            let elections = cluster.processes.controller_elections() - elections_before;
+            let aim = if self.fault == Fault::FlappingStandby { "0" } else { "" };
+            figure("controller elections", elections.to_string(), aim);
+        }
+        Ok(())
+    }
+
+    fn applications(&self) -> BTreeSet<Application> {
+        selected(&self.options.applications).filter(|application| self.fault.applies_to(*application)).collect()
+    }
+
+    fn names_of_copies(&self, client: Client, application: Application) -> Vec<String> {
+        (1..=self.options.copies).map(|copy| format!("{}.{}.{copy}", name_of(client), name_of(application))).collect()
+    }
+
+    fn start_workload(&self, cluster: &Cluster, logs: &Path) -> Result<Workload> {
+        let arguments =
+            [cluster.processes.bootstrap_servers(), self.partitions.to_string(), cluster.victim().to_string()];
+        let mut processes = Vec::new();
+        for program in self.programs {
+            let names = self.applications().into_iter().flat_map(|each| self.names_of_copies(program.client, each));
+            processes.extend(program.start(&arguments, &Vec::from_iter(names), self.partitions, logs)?);
+        }
+        Ok(Workload { feeder: Feeder::start(&cluster.processes, self.partitions)?, processes })
+    }
+
+    fn print_outcomes(&self, workload: &Workload, window_ms: &Range<f64>) {
+        let now_ms = monotonic_ms();
+        let (_, aim) = self.fault.description_and_aim();
+        for application in self.applications() {
+            for program in self.programs {
+                let names = self.names_of_copies(program.client, application);
+                let copies = workload.progress().filter(|(name, _)| names.iter().any(|each| each == name));
+                let outcomes = copies.map(|(name, progress)| (progress.outcome(window_ms, now_ms), name));
+                let worst = outcomes.reduce(|worst, next| if next > worst { next } else { worst });
+                let (outcome, name) = worst.expect("each application has a copy");
+                figure(name, outcome.to_string(), aim);
+                if let Some(message) = outcome.message() {
+                    println!("      {message}");
+                }
             }
         }
-        Fault::LostHost => {
-            isolate(network?);
-            cluster.node(standby).kill();
-        }
+        figure("the consumers' input", workload.feeder.progress.outcome(window_ms, now_ms).to_string(), "");
     }
-    Ok(())
-}
-
-/// Mounts the node's data directory in a namespace that ends with the node.
-fn use_small_disk(node: &mut ProcessNode) -> Result {
-    let data = node.data().display().to_string();
-    std::fs::create_dir_all(&data)?;
-    let mount = ["unshare", "--mount", "sh", "-c", r#"mount -t tmpfs -o size=200m tmpfs "$0" && exec "$@""#, &data];
-    node.launch_through(&[&mount[..], &ENDS_WITH_PARENT].concat());
-    Ok(())
-}
-
-fn fill_disk(node: &ProcessNode) -> Result {
-    let process = node.process_id().ok_or("the node has ended")?;
-    let mut ballast = File::create(format!("/proc/{process}/root{}/ballast", node.data().display()))?;
-    let space = rustix::fs::fstatvfs(&ballast)?;
-    io::copy(&mut io::repeat(0).take((space.f_bavail * space.f_frsize).saturating_sub(FREE_BYTES)), &mut ballast)?;
-    Ok(())
-}
-
-/// The longest time for which a partition acknowledged nothing. A pause that has not ended is given as a lower bound.
-fn longest_pause(acks: impl Iterator<Item = Ack>, from_ms: f64, to_ms: f64) -> String {
-    let mut last_ms = [from_ms; PARTITIONS as usize];
-    let mut longest_ms = 0.0_f64;
-    for ack in acks.filter(|ack| (from_ms..to_ms).contains(&ack.acked_ms)) {
-        let previous_ms = std::mem::replace(&mut last_ms[ack.partition as usize], ack.acked_ms);
-        longest_ms = longest_ms.max(ack.acked_ms - previous_ms);
-    }
-    let open_ms = to_ms - last_ms.into_iter().fold(to_ms, f64::min);
-    let bound = if open_ms > longest_ms.min(1000.0) { "over " } else { "" };
-    format!("{bound}{:.1} s", longest_ms.max(open_ms) / 1000.0)
 }

@@ -5,52 +5,51 @@ use std::time::Duration;
 use raftsman_client::Connection;
 use raftsman_protocol::messages::produce::ProduceRequest;
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_testkit::{Identity, ProcessCluster, WAIT_TIMEOUT};
+use raftsman_testkit::{Identity, ProcessCluster};
 use raftsman_types::WallTime;
 use tokio::runtime::Runtime;
 use tokio::time::{sleep, timeout};
 
-use super::PARTITIONS;
+use super::cluster::INPUT;
+use super::progress::Progress;
 use crate::connection::connect;
 use crate::growth::requests::{PRODUCE, produce};
 use crate::meter::monotonic_ms;
 use crate::report::Result;
-use crate::steady::{Ack, TOPIC};
+use crate::steady::Ack;
 
-const INTERVAL: Duration = Duration::from_millis(50);
+const INTERVAL: Duration = Duration::from_millis(200);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Offers records for each partition to every broker with `acks=all`, until it is dropped. Its pauses are those of the
-/// cluster, because it needs no metadata and no timeout to find a new leader.
-pub struct Probe {
+/// Writes the consumers' input until it is dropped. It offers each record to every broker, and so needs no metadata to
+/// find a new leader. With an ordinary producer, that producer's pauses would appear as those of the consumers.
+pub struct Feeder {
     _runtime: Runtime,
-    pub acks: Receiver<Ack>,
+    acks: Receiver<Ack>,
+    pub progress: Progress,
 }
 
-impl Probe {
-    /// Returns when every partition has an ack.
-    pub fn start(cluster: &ProcessCluster) -> Result<Probe> {
-        let runtime = raftsman_net::runtime::multi_thread("probe", 1).build()?;
+impl Feeder {
+    pub fn start(cluster: &ProcessCluster, partitions: i32) -> Result<Feeder> {
+        let runtime = raftsman_net::runtime::multi_thread("feeder", 1).build()?;
         let (sender, acks) = mpsc::channel();
-        for partition in 0..PARTITIONS {
+        for partition in 0..partitions {
             for node in &cluster.nodes {
                 runtime.spawn(offer(node.client_address, partition, sender.clone()));
             }
-            let deadline = std::time::Instant::now() + WAIT_TIMEOUT;
-            while acks.recv_timeout(WAIT_TIMEOUT)?.partition != partition {
-                if std::time::Instant::now() > deadline {
-                    return Err(format!("partition {partition} takes no writes before the fault").into());
-                }
-            }
         }
-        Ok(Probe { _runtime: runtime, acks })
+        Ok(Feeder { _runtime: runtime, acks, progress: Progress::new(partitions) })
+    }
+
+    pub fn read_acks(&mut self) -> Result {
+        self.acks.try_iter().try_for_each(|ack| self.progress.record_completion(ack.partition as usize, ack.acked_ms))
     }
 }
 
 async fn offer(broker: SocketAddr, partition: i32, acks: Sender<Ack>) {
     let mut batch = BatchBuilder::new(Compression::None);
-    batch.append(WallTime::from(std::time::SystemTime::now()).0, None, Some(&[0; 2000]), &[]);
-    let mut request = produce(TOPIC, 1, batch);
+    batch.append(WallTime::from(std::time::SystemTime::now()).0, None, Some(&[0; 100]), &[]);
+    let mut request = produce(INPUT, 1, batch);
     request.topic_data[0].partition_data[0].index = partition;
     let mut connection = None;
     loop {
