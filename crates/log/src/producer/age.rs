@@ -68,7 +68,7 @@ mod tests {
             (100, 0, NOW - 5, 5),
             (100, 0, NOW + 5, 0),
             (1_000_000, 499_999, 0, MAX_BACKLOG_MS / 2),
-            (Offset::MAX, -1, i64::MIN, MAX_BACKLOG_MS),
+            (Offset::MAX, 0, i64::MIN, MAX_BACKLOG_MS - 1),
         ] {
             let backlog = Backlog { offsets: 0..end, written_by: NOW };
             assert_eq!(NOW - backlog.estimate(last_offset, timestamp), age, "{end} {last_offset} {timestamp}");

@@ -112,7 +112,7 @@ impl ProducerBudget {
 
     /// Evicts if memory is short after a change to a table, which the caller must have unlocked. The memory for that
     /// table's snapshot is not free to borrow, because one log may have most of the producers.
-    pub(super) fn make_room(&self, snapshot_bytes: usize) {
+    pub(super) fn evict_if_full(&self, snapshot_bytes: usize) {
         let capacity = self.capacity_bytes().saturating_sub(snapshot_bytes).max(self.memory.limit());
         for _ in 0..EVICTIONS_PER_APPEND {
             if self.memory.used() <= capacity || !self.evict_oldest() {

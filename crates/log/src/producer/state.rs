@@ -95,7 +95,7 @@ impl ProducerState {
         });
         let snapshot_bytes = table.snapshot_bytes();
         drop(table);
-        self.budget.make_room(snapshot_bytes);
+        self.budget.evict_if_full(snapshot_bytes);
         result.flatten()
     }
 
@@ -127,7 +127,7 @@ impl ProducerState {
     /// Returns all producers, the least recently active first.
     pub(crate) fn entries(&self) -> Vec<(ProducerId, Arc<ProducerEntry>)> {
         let mut entries: Vec<_> = lock(&self.table).entries().iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
-        entries.sort_by_key(|(_, entry)| entry.recency());
+        entries.sort_unstable_by_key(|(id, entry)| (entry.recency(), *id));
         entries
     }
 
