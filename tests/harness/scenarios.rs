@@ -40,6 +40,7 @@ fn a_scenario_is_read_as_it_was_written() {
         unclean: true,
         outlives_controllers: true,
         written: true,
+        limits_size: true,
         stormy: Duration::from_millis(1234),
         fault_interval: Duration::from_millis(56),
         faults: vec![Fault::Wipe],

@@ -46,6 +46,18 @@ fn a_new_disk_makes_no_follower_truncate_a_compacted_log() {
 }
 
 #[test]
+fn only_the_leaders_size_removes_live_keys() {
+    let mut deletions = 0;
+    for scenario in scenarios(0..4, &[Tombstones, Compaction], &[Fault::FullDisk, Fault::CleanRestart]) {
+        let scenario = Scenario { limits_size: true, ..scenario };
+        let report = run(&scenario, false);
+        assert_eq!(report.violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");
+        deletions += report.size_deletions;
+    }
+    assert!(deletions > 0, "no log has reached retention.bytes");
+}
+
+#[test]
 fn missing_segments_are_repaired_and_move_no_log_start() {
     assert!(check_all(scenarios(0..4, &[Tombstones], &[Fault::LoseSegments]), &[Tombstones, Corruption]) > 0);
 }

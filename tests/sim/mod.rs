@@ -2,6 +2,7 @@
 //! determines each run.
 
 mod changelog;
+mod durability;
 mod failover;
 mod old_data;
 mod queues;

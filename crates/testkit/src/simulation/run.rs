@@ -22,6 +22,10 @@ pub struct RunReport {
     pub trace_hash: u64,
     pub events: u64,
     pub faults: u32,
+    /// How many times all nodes have lost power together.
+    pub total_power_cuts: u32,
+    /// How many times `retention.bytes` has moved the start of a compacted log.
+    pub size_deletions: u32,
     /// Records that were acknowledged by all in-sync replicas.
     pub acked: u64,
     /// Records that consumers read.
@@ -59,6 +63,8 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         trace_hash: world.env.trace.hash(),
         events: world.env.trace.events(),
         faults: world.faults_struck,
+        total_power_cuts: world.total_power_cuts,
+        size_deletions: world.observer.size_deletions,
         acked,
         read,
         blocks_read: world.env.bucket.blocks_read,

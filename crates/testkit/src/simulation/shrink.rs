@@ -56,6 +56,7 @@ pub fn smaller_scenarios(scenario: &Scenario) -> Vec<Scenario> {
     less(&|s| s.moves = false);
     less(&|s| s.directories = false);
     less(&|s| s.throttles = false);
+    less(&|s| s.limits_size = false);
     less(&|s| s.tiered = false);
     less(&|s| s.backups = false);
     less(&|s| s.bucket_fails = false);

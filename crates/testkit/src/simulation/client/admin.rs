@@ -52,7 +52,7 @@ pub(crate) struct Admin {
 }
 
 impl Admin {
-    /// The topics in `kept` are created and never changed.
+    /// The topics in `kept` are never deleted, and only their durability changes.
     pub fn new(id: i32, mut topics: Vec<TopicPlan>, kept: Vec<TopicPlan>, scenario: &Scenario) -> Admin {
         let changeable = topics.len();
         topics.extend(kept);
@@ -129,7 +129,7 @@ impl Admin {
             {
                 request
             }
-            Some(_) if !self.connections.view.brokers.is_empty() => create(missing, self.written),
+            Some(_) if !self.connections.view.brokers.is_empty() => create(missing),
             None if self.topics[0].tiering == Tiering::Switched && !context.faults_over && context.env.one_in(3) => {
                 configure(TOPIC, &self.topics[0].name, "remote.storage.enable", &context.env.one_in(2).to_string())
             }
@@ -140,6 +140,10 @@ impl Admin {
                     1 | 2 => configure(TOPIC, name, "cleanup.policy", "compact"),
                     _ => configure(TOPIC, name, "cleanup.policy", "delete"),
                 }
+            }
+            None if self.churns && self.written && !context.faults_over && context.env.one_in(3) => {
+                let Some(plan) = context.env.choose(&self.topics) else { return };
+                configure(TOPIC, &plan.name, "durability", if context.env.one_in(2) { "written" } else { "flushed" })
             }
             None if self.churns && !context.faults_over && context.env.one_in(3) => match self.churn(context) {
                 Some(request) => request,
@@ -168,10 +172,6 @@ impl Admin {
                 let topic = CreatePartitionsTopic { name: name.into(), count: known as i32 + 1, assignments: None };
                 let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
                 Some(forwarded(3, KafkaRequest::CreatePartitions(request)))
-            }
-            2 if self.written => {
-                let value = if context.env.one_in(2) { "written" } else { "flushed" };
-                Some(configure(TOPIC, &name, "durability", value))
             }
             3 => {
                 let value = self.min_insync(context);
@@ -239,8 +239,8 @@ fn forwarded(version: i16, request: KafkaRequest) -> Request {
     Request::Forwarded(Box::new(Forwarded { sender, caller: Caller::NODE, version, request, survey: None }))
 }
 
-fn create(plans: Vec<TopicPlan>, written: bool) -> Request {
-    let topics = plans.into_iter().map(|plan| creatable(plan, written)).collect();
+fn create(plans: Vec<TopicPlan>) -> Request {
+    let topics = plans.into_iter().map(creatable).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
     forwarded(7, KafkaRequest::CreateTopics(request))
 }
@@ -266,14 +266,11 @@ fn undelete(name: &str, context: &mut ClientContext<'_>) -> Option<Request> {
     Some(forwarded(7, KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() })))
 }
 
-fn creatable(plan: TopicPlan, written: bool) -> CreatableTopic {
+fn creatable(plan: TopicPlan) -> CreatableTopic {
     let config =
         |key: &str, value: &str| CreatableTopicConfig { name: Str::copy_from(key), value: Some(Str::copy_from(value)) };
     let mut configs = vec![config("min.insync.replicas", &plan.min_insync.to_string())];
     configs.extend(plan.settings.iter().map(|(key, value)| config(key, value)));
-    if written {
-        configs.push(config("durability", "written"));
-    }
     CreatableTopic {
         name: plan.name.into(),
         num_partitions: plan.partitions,

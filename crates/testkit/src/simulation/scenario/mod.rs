@@ -77,8 +77,10 @@ pub struct Scenario {
     /// Whether the run ends with a controller outage, during which leaders must still accept
     /// records.
     pub outlives_controllers: bool,
-    /// Whether topics have `durability=written` instead of `flushed`.
+    /// Whether each topic draws its durability. Otherwise all topics have `durability=flushed`.
     pub written: bool,
+    /// Whether the clients' compacted topics have `cleanup.policy=compact,delete` and `retention.bytes`.
+    pub limits_size: bool,
     /// The length of the phase with faults.
     pub stormy: Duration,
     /// The pause between two faults, on average.
@@ -90,10 +92,14 @@ pub struct Scenario {
 
 impl Scenario {
     pub fn from_seed(seed: u64) -> Scenario {
-        match seed % 5 {
+        let scenario = match seed % 5 {
             3 => Scenario::basic(seed).with_changelog(),
             4 => Scenario::only_changelog(seed),
             _ => Scenario::basic(seed),
+        };
+        Scenario {
+            limits_size: StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_000d).random_range(0..3) == 0,
+            ..scenario
         }
     }
 
@@ -115,9 +121,6 @@ impl Scenario {
         // faults of one kind would rarely show.
         let share = rng.random_range(2..10);
         let mut faults: Vec<Fault> = Fault::ALL.iter().copied().filter(|_| rng.random_range(0..10) < share).collect();
-        if written {
-            faults.retain(|fault| !matches!(fault, Fault::PowerCutAll));
-        }
         // Separate generators, so that these choices do not change the other values of a seed.
         let mut later = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0002);
         let mut latest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0003);
@@ -163,6 +166,7 @@ impl Scenario {
             directories: StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0007).random_range(0..3) == 0,
             administers: rng.random_range(0..3) == 0,
             written,
+            limits_size: false,
             stormy: Duration::from_millis(rng.random_range(4000..12_000)),
             fault_interval: Duration::from_millis([150, 400, 1000, 2500][rng.random_range(0..4)]),
             faults,
@@ -210,7 +214,7 @@ impl fmt::Display for Scenario {
         write!(
             f,
             "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
-             reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} dedicated={} lasting={} changelog={} faults={}",
+             limits_size={} reconfigures={} tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} dedicated={} lasting={} changelog={} faults={}",
             self.seed,
             self.brokers,
             self.controllers,
@@ -232,6 +236,7 @@ impl fmt::Display for Scenario {
             self.moves,
             self.directories,
             self.written,
+            self.limits_size,
             self.reconfigures,
             self.tiered,
             self.backups,
@@ -284,6 +289,7 @@ impl FromStr for Scenario {
                 "moves" => scenario.moves = parse(key, value)?,
                 "directories" => scenario.directories = parse(key, value)?,
                 "written" => scenario.written = parse(key, value)?,
+                "limits_size" => scenario.limits_size = parse(key, value)?,
                 "tiered" => scenario.tiered = parse(key, value)?,
                 "backups" => scenario.backups = parse(key, value)?,
                 "bucket_fails" => scenario.bucket_fails = parse(key, value)?,

@@ -1,5 +1,10 @@
 use std::sync::Arc;
 
+use raftsman_types::is_internal_topic;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::Scenario;
 use crate::simulation::environment::Environment;
 
 /// The brokers' defaults. Every topic overrides them, so a replica that acts on them breaks a rule.
@@ -20,6 +25,8 @@ pub(crate) struct TopicPlan {
     pub tiering: Tiering,
     /// Whether its records have keys even if it is not compacted.
     pub has_keys: bool,
+    /// The `retention.bytes` of a compacted topic.
+    pub size_limit: Option<u64>,
     /// Its other settings.
     pub settings: Vec<(Arc<str>, Arc<str>)>,
 }
@@ -56,6 +63,7 @@ impl TopicPlan {
             cleanup: Cleanup::All,
             tiering: Tiering::Never,
             has_keys: false,
+            size_limit: None,
             settings,
         }
     }
@@ -109,5 +117,24 @@ impl TopicPlan {
     pub fn set(&mut self, key: &str, value: impl ToString) {
         self.settings.retain(|(other, _)| **other != *key);
         self.settings.push((key.into(), value.to_string().into()));
+    }
+}
+
+impl Scenario {
+    /// Draws each topic's durability and size limit. A separate generator keeps the other values of a seed unchanged.
+    pub(crate) fn draw_topic_settings<'a>(&self, plans: impl Iterator<Item = &'a mut TopicPlan>) {
+        let mut rng = StdRng::seed_from_u64(self.seed ^ 0x5eed_0000_0000_000e);
+        let written_share = if rng.random_bool(0.25) { 1.0 } else { 0.5 };
+        for plan in plans {
+            if rng.random_bool(written_share) && self.written {
+                plan.set("durability", "written");
+            }
+            let bytes = rng.random_range(500..5000);
+            if self.limits_size && plan.cleanup == Cleanup::Keys && !is_internal_topic(&plan.name) {
+                plan.size_limit = Some(bytes);
+                plan.set("cleanup.policy", "compact,delete");
+                plan.set("retention.bytes", bytes);
+            }
+        }
     }
 }

@@ -68,6 +68,8 @@ pub(crate) struct World {
     pub faults_struck: u32,
     /// Nodes that lost power so far.
     pub power_cuts: BTreeSet<i32>,
+    /// How many times all nodes have lost power together.
+    pub total_power_cuts: u32,
     /// The registrations that the controllers were asked to end, with the time of the request.
     pub unregistering: BTreeMap<i32, (raftsman_types::BrokerEpoch, SimTime)>,
     /// Nodes whose log disk fails or is about to, with the `life` of their process. An entry stays
@@ -100,6 +102,7 @@ impl World {
             final_outage: FinalOutage::default(),
             faults_struck: 0,
             power_cuts: BTreeSet::new(),
+            total_power_cuts: 0,
             unregistering: BTreeMap::new(),
             failing_disks: BTreeMap::new(),
             wiped: BTreeSet::new(),
@@ -143,11 +146,12 @@ impl World {
             let cleanup = self.env.choose(&kinds).copied().unwrap_or(Cleanup::All);
             plan.living(cleanup, &mut self.env)
         };
-        let topics: Vec<TopicPlan> = (0..count).map(plan).collect();
+        let mut topics: Vec<TopicPlan> = (0..count).map(plan).collect();
         let mut next = 1;
         let queues = self.topics_of_share_groups();
-        let kept =
+        let mut kept =
             [self.topics_of_groups(), self.topics_of_transactions(), queues.clone(), self.changelog_topic()].concat();
+        self.scenario.draw_topic_settings(topics.iter_mut().chain(&mut kept));
         self.observer.expect_topics(topics.iter().chain(&kept));
         self.observer.is_only_slow = self.scenario.is_only_slow();
         let admin = Admin::new(next, topics.clone(), kept.clone(), &self.scenario);

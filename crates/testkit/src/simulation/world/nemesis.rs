@@ -83,7 +83,8 @@ impl World {
                 self.cut_power(node);
                 self.start_later(node);
             }
-            Fault::PowerCutAll => {
+            Fault::PowerCutAll if self.may_cut_all_power() => {
+                self.total_power_cuts += 1;
                 for node in nodes {
                     self.cut_power(node);
                     self.start_later(node);

@@ -194,6 +194,12 @@ impl World {
         !self.scenario.written || is_first && others_are_well && self.others_may_lead(id)
     }
 
+    /// Whether all nodes can lose power without a legitimate loss of committed records. `durability=written` allows
+    /// that loss only for unflushed records outside transactions.
+    pub(super) fn may_cut_all_power(&self) -> bool {
+        !self.scenario.written || !self.observer.has_volatile_records()
+    }
+
     fn forget_recovered_disks(&mut self) {
         let image = self.observer.image();
         let nodes = &self.nodes;

@@ -21,7 +21,7 @@ pub(crate) enum DeletionEvent {
 /// are permanent.
 #[derive(Debug, Default)]
 pub struct LogStarts {
-    /// The highest offset of a DeleteRecords request that a leader has accepted.
+    /// The highest offset below which a leader has deleted for DeleteRecords, or for a compacted log's size limit.
     asked: BTreeMap<TopicIdPartition, Offset>,
     /// For each replica, the offset below which deletion was confirmed. It must hold across
     /// crashes.

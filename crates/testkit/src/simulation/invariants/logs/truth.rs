@@ -61,6 +61,10 @@ pub struct PartitionTruth {
     pending: BTreeMap<ProducerId, Vec<(Bytes, Offset)>>,
     /// Records of aborted transactions.
     pub(super) aborted: BTreeSet<Offset>,
+    /// The offset after the last transactional batch or marker.
+    pub(crate) transactional_end: Offset,
+    /// The offset after the last batch outside a transaction.
+    pub(crate) plain_end: Offset,
     pub(crate) has_markers: bool,
     pub(crate) has_tombstones: bool,
 }
@@ -121,6 +125,8 @@ impl Truth {
             newest: BTreeMap::new(),
             pending: BTreeMap::new(),
             aborted: BTreeSet::new(),
+            transactional_end: 0,
+            plain_end: 0,
             has_markers: false,
             has_tombstones: false,
         };
@@ -149,6 +155,10 @@ impl Truth {
             let batch = batch.map_err(|e| unreadable(&e))?;
             if batch.base_offset() < end || batch.last_offset() >= truth.end() {
                 continue;
+            }
+            match batch.is_transactional() {
+                true => truth.transactional_end = batch.last_offset() + 1,
+                false => truth.plain_end = batch.last_offset() + 1,
             }
             if let Some(marker) = LoggedMarker::of(at, &batch)? {
                 truth.end_transaction(&marker);

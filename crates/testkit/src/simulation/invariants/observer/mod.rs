@@ -1,5 +1,7 @@
 mod features;
+mod flushes;
 mod reading;
+mod starts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +10,11 @@ use raftsman_broker::sim::{SteppedGroups, SteppedShareStates, SteppedTransaction
 use raftsman_log::sim::Feature;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
-use raftsman_replica::Isolation;
 use raftsman_replica::sim::{LeaderInspection, ReplicaInspection, SteppedReplicas};
 use raftsman_tiering::sim::MemoryBucket;
 use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
+use self::flushes::FlushedOffsets;
 use self::reading::ReadBatches;
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
 use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
@@ -36,9 +38,6 @@ use crate::simulation::environment::bucket_event::BucketRequest;
 use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
 use crate::simulation::scenario::topics::{Cleanup, Tiering, TopicPlan};
-
-/// The timestamp that asks ListOffsets for the log start.
-const EARLIEST: i64 = -2;
 
 /// A replica as it was at its last inspection.
 #[derive(Debug)]
@@ -73,6 +72,7 @@ pub(crate) struct Observer {
     pub log_starts: LogStarts,
     pub remote_logs: RemoteLogs,
     pub undeletes: usize,
+    pub size_deletions: u32,
     pub demotions: usize,
     /// See `Scenario::is_only_slow`.
     pub is_only_slow: bool,
@@ -83,8 +83,9 @@ pub(crate) struct Observer {
     lost_starts: BTreeMap<i32, Option<BrokerEpoch>>,
     features: BTreeMap<TopicIdPartition, BTreeSet<Feature>>,
     /// Which records the topics keep, and where: by name, and by id once they exist.
-    plans: BTreeMap<String, (Cleanup, Tiering)>,
-    kinds: BTreeMap<TopicId, (Cleanup, Tiering)>,
+    plans: BTreeMap<String, TopicPlan>,
+    kinds: BTreeMap<TopicId, TopicPlan>,
+    flushed: BTreeMap<(i32, TopicIdPartition), FlushedOffsets>,
     replicas: BTreeMap<(i32, TopicIdPartition), SeenReplica>,
     /// The version of the image that each running controller has.
     versions: BTreeMap<i32, u64>,
@@ -103,16 +104,16 @@ pub(crate) struct Observer {
 impl Observer {
     /// Registers the topics that clients are going to create.
     pub fn expect_topics<'a>(&mut self, plans: impl Iterator<Item = &'a TopicPlan>) {
-        self.plans.extend(plans.map(|plan| (plan.name.to_string(), (plan.cleanup, plan.tiering))));
+        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.clone())));
     }
 
     /// Which records the partition's topic keeps.
     pub fn cleanup(&self, at: TopicIdPartition) -> Cleanup {
-        self.kinds.get(&at.topic_id).map_or(Cleanup::All, |(cleanup, _)| *cleanup)
+        self.kinds.get(&at.topic_id).map_or(Cleanup::All, |plan| plan.cleanup)
     }
 
     fn tiering(&self, at: TopicIdPartition) -> Tiering {
-        self.kinds.get(&at.topic_id).map_or(Tiering::Never, |(_, tiering)| *tiering)
+        self.kinds.get(&at.topic_id).map_or(Tiering::Never, |plan| plan.tiering)
     }
 
     /// The highest start that a partition has had for clients. Lower offsets may be out of range.
@@ -183,8 +184,9 @@ impl Observer {
             return Ok(());
         }
         for topic in image.topics.values() {
-            let planned = || self.plans.get(&*topic.name).copied().unwrap_or((Cleanup::All, Tiering::Never));
-            self.kinds.entry(topic.id).or_insert_with(planned);
+            if let Some(plan) = self.plans.get(&*topic.name) {
+                self.kinds.entry(topic.id).or_insert_with(|| plan.clone());
+            }
         }
         if let Some(before) = self.metadata.check(node, image)? {
             self.check_remote_logs(&before, image, bucket)?;
@@ -213,33 +215,6 @@ impl Observer {
             }
         }
         Ok(())
-    }
-
-    /// Checks where a replica starts, and what it tells clients about that.
-    fn check_start(
-        &mut self,
-        node: i32,
-        at: TopicIdPartition,
-        now: &ReplicaInspection,
-        replicas: &SteppedReplicas,
-    ) -> Checked {
-        let tiering = self.tiering(at);
-        let cleanup = if tiering == Tiering::Never { self.cleanup(at) } else { Cleanup::Newest };
-        self.log_starts.check(node, at, cleanup, now)?;
-        if tiering != Tiering::Always {
-            return Ok(());
-        }
-        if now.log_start_offset > self.remote_logs.start(at) {
-            self.count_feature(at, Feature::Tiering);
-        }
-        self.remote_logs.check_local_start(node, at, now.log_start_offset)?;
-        let newest = self.metadata.newest().and_then(|image| image.partition(at));
-        let is_newest =
-            newest.zip(now.leader.as_ref()).is_some_and(|(state, own)| state.leader_epoch == own.leader_epoch);
-        match is_newest.then(|| replicas.manager().list_offset(at, EARLIEST, Isolation::ReadUncommitted, None)) {
-            Some(Ok(start)) => self.remote_logs.check_shown_start(at, start.offset),
-            _ => Ok(()),
-        }
     }
 
     /// Checks a broker's replicas after a step.
@@ -275,6 +250,7 @@ impl Observer {
             let mut removed = Vec::from_iter(
                 swapped.into_iter().flat_map(|seen| seen.held.range(now.log_start_offset..)).map(|(offset, _)| *offset),
             );
+            self.note_flush(node, at, &now);
             self.check_start(node, at, &now, replicas)?;
             self.replica_changed(node, at, now, replicas)?;
             truncated?;
@@ -400,6 +376,7 @@ impl Observer {
             return Ok(());
         }
         self.truth.extend(at, marks, &chunks, self.cleanup(at) == Cleanup::Keys)?;
+        self.check_transactions_flushed(at, &seen.inspection)?;
         let topic = self.metadata.newest().and_then(|image| image.topic(at.topic_id));
         let (name, offsets) = (topic.map(|topic| &*topic.name), (end, high_watermark));
         match name {
