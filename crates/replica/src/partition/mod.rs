@@ -179,10 +179,8 @@ impl Partition {
         if core.config.journal_bytes > 0 {
             log.set_journal(Arc::clone(directory.files.journal()), at);
         }
-        for base_offset in log.corrupt_segments().filter(|_| is_named) {
-            let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
-            tracing::error!("{cause}");
-            core.findings.report((at, base_offset), &topic, &cause);
+        if is_named {
+            report_corruption_at_open(&core, at, &topic, &log);
         }
         let activity = core.activity.clone();
         let partition = Arc::new_cyclic(|partition| Partition {
@@ -416,6 +414,14 @@ impl Partition {
         self.flush_waiters.lock().fail(error);
         state.deletions.fail(error);
         state.readers.wake();
+    }
+}
+
+fn report_corruption_at_open(core: &Core, at: TopicIdPartition, topic: &Arc<str>, log: &Log) {
+    for base_offset in log.corrupt_segments() {
+        let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
+        tracing::error!("{cause}");
+        core.findings.report((at, base_offset), topic, &cause);
     }
 }
 

@@ -83,13 +83,7 @@ impl World {
                 self.cut_power(node);
                 self.start_later(node);
             }
-            Fault::PowerCutAll if self.may_cut_all_power() => {
-                self.total_power_cuts += 1;
-                for node in nodes {
-                    self.cut_power(node);
-                    self.start_later(node);
-                }
-            }
+            Fault::PowerCutAll if self.may_cut_all_power() => self.cut_all_power(nodes),
             Fault::Wipe if self.may_wipe(node) => {
                 self.observer.disk_replaced(node);
                 self.wipe(node);
@@ -136,6 +130,14 @@ impl World {
             Fault::StartEmpty => self.start_empty(node),
             fault if Fault::CONTROLLER_FAULTS.contains(&fault) => self.separate_from_controllers(fault, node, other),
             _ => {}
+        }
+    }
+
+    fn cut_all_power(&mut self, nodes: Vec<i32>) {
+        self.total_power_cuts += 1;
+        for node in nodes {
+            self.cut_power(node);
+            self.start_later(node);
         }
     }
 
