@@ -199,6 +199,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} is demoted ({{ $labels.cause }}): other brokers lead its partitions, and it has left the ISRs that can spare it"
+      - alert: RaftsmanMaintenanceForgotten
+        expr: max by (job, cluster, namespace, raftsman_cluster, broker) (max_over_time(raftsman_broker_demoted{cause="maintenance"}[2m])) > 0
+        for: 4h
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.broker }} has been in maintenance for four hours: if the work is done, run raftsman maintenance stop {{ $labels.broker }}"
       - alert: RaftsmanBrokerLinkBroken
         expr: max by (job, cluster, namespace, raftsman_cluster) (raftsman_broken_broker_links) > 0
         for: 1m

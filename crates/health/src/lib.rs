@@ -14,6 +14,7 @@ mod links;
 mod metadata_level;
 mod nodes;
 mod quorum;
+mod racks;
 mod report;
 
 use std::time::Duration;
@@ -96,6 +97,7 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         metadata_level::ask(server, deadline, flags),
     );
     nodes.warnings.extend(level);
+    nodes.warnings.extend(racks::warning(&view.topics, flags));
     // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
     let first = Report { is_stale: false, ..Report::of(&view.cluster, &view.topics) };
     let is_quorum_silent = matches!(quorum, Quorum::Silent(_));

@@ -298,6 +298,20 @@ tests:
           - exp_labels: {severity: warning, namespace: a, broker: "1", cause: disk, resource: disk}
             exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it"}
 
+  - name: a maintenance is forgotten, and outlasts a controller failover
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_broker_demoted{namespace="a", instance="kafka-0", broker="2", cause="maintenance"}', values: 1x100 stale}
+      - {series: 'raftsman_broker_demoted{namespace="a", instance="kafka-1", broker="2", cause="maintenance"}', values: _x102 1x150}
+      - {series: 'raftsman_broker_demoted{namespace="b", instance="kafka-0", broker="2", cause="maintenance"}', values: 1x60 0x190}
+    alert_rule_test:
+      - {eval_time: 239m, alertname: RaftsmanMaintenanceForgotten, exp_alerts: []}
+      - eval_time: 241m
+        alertname: RaftsmanMaintenanceForgotten
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, broker: "2"}
+            exp_annotations: {summary: "Node 2 has been in maintenance for four hours: if the work is done, run raftsman maintenance stop 2"}
+
   - name: a controller of release 0.3.0 has demoted a broker
     interval: 1m
     input_series:

@@ -82,6 +82,7 @@ impl PendingDecision {
             controllers: &self.controllers,
             wall_time: self.wall_time,
             liveness: &|broker| self.sessions.get(&broker).map_or(Liveness::Gone, |(liveness, _)| *liveness),
+            has_just_recovered: &|broker| self.returns.has_just_recovered(self.now, broker),
             is_just_back: &|broker| self.returns.is_just_back(self.now, broker),
             is_stopping: &|broker| self.sessions.get(&broker).is_some_and(|(_, is_stopping)| *is_stopping),
             reports: &CurrentReports {

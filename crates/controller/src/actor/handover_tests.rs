@@ -254,3 +254,20 @@ fn the_log_reports_no_loss_for_a_replica_that_was_never_created_unless_it_acknow
         assert_eq!(*unfenced, format!("broker 2 is unfenced. {election}: alone-0"));
     }
 }
+
+#[test]
+fn elections_avoid_a_broker_after_a_failure_but_not_after_a_controlled_shutdown() {
+    use raftsman_metadata::BrokerState::{ControlledShutdown, Fenced, Unfenced};
+    let mut image = cluster(1).log;
+    let mut returns = super::returns::Returns::default();
+    let now = MonotonicTime::from_millis(1);
+    for (states, is_avoided) in [(&[Fenced, Unfenced][..], true), (&[ControlledShutdown, Fenced, Unfenced], false)] {
+        for state in states {
+            let before = image.clone();
+            Arc::make_mut(image.brokers.get_mut(&BrokerId(2)).unwrap()).state = *state;
+            returns.observe(now, &before, &image);
+        }
+        assert!(returns.is_just_back(now, BrokerId(2)));
+        assert_eq!(returns.has_just_recovered(now, BrokerId(2)), is_avoided);
+    }
+}

@@ -18,6 +18,8 @@ pub(super) struct Returns {
     changed_at: BTreeMap<BrokerId, MonotonicTime>,
     /// The brokers that were fenced without a controlled shutdown, and were not unfenced since.
     failed: BTreeSet<BrokerId>,
+    /// The active brokers whose last absence was a failure.
+    recovered: BTreeSet<BrokerId>,
 }
 
 impl Returns {
@@ -25,6 +27,8 @@ impl Returns {
     pub(super) fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         let knows_nothing = before.version == 0;
         self.changed_at.retain(|id, _| after.brokers.contains_key(id));
+        self.recovered.extend(&self.failed);
+        self.recovered.retain(|id| after.is_active(*id));
         self.failed.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
         for (id, broker) in &after.brokers {
             let is_fenced = broker.state == BrokerState::Fenced;
@@ -51,7 +55,12 @@ impl Returns {
         self.failed.contains(&id)
     }
 
-    /// Whether the broker returned so recently that clients may still be backing off from reconnecting to it.
+    /// Whether clients may still be backing off from reconnecting to the broker. They do not after a controlled shutdown,
+    /// which sends them away first. Avoiding such brokers would gather all leaderships on the last node of a rolling restart.
+    pub(super) fn has_just_recovered(&self, now: MonotonicTime, id: BrokerId) -> bool {
+        self.recovered.contains(&id) && self.is_just_back(now, id)
+    }
+
     pub(super) fn is_just_back(&self, now: MonotonicTime, id: BrokerId) -> bool {
         self.changed_at.get(&id).is_some_and(|at| now.since(*at) < AVOIDED_FOR)
     }

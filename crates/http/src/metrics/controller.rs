@@ -19,6 +19,10 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
         }
         page.sample(&DEMOTED, [broker.0.into(), "maintenance".into()], u8::from(cluster.maintenance.contains(broker)));
     }
+    for controller in cluster.maintenance.iter().filter(|id| cluster.demotions.iter().all(|(broker, _)| broker != *id))
+    {
+        page.sample(&DEMOTED, [controller.0.into(), "maintenance".into()], 1u8);
+    }
     for (broker, cause) in &cluster.demotions {
         let slowness = cause.and_then(DemotionCause::slowness);
         for (resource, name) in [(SlowResource::Disk, "disk"), (SlowResource::Cpu, "cpu")] {

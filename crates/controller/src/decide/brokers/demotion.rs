@@ -134,7 +134,7 @@ fn better_leader(
     let current = obstacles(leader);
     // A leader that still takes writes is better than a broker that has just returned, because clients may still be in
     // their reconnect backoff.
-    let relieves = |id| image.avoids_leading(leader) && !image.avoids_leading(id) && !(context.is_just_back)(id);
+    let relieves = |id| image.avoids_leading(leader) && !image.avoids_leading(id) && !(context.has_just_recovered)(id);
     let is_better = |id| obstacles(id).at_worst() < current.confirmed() || (relieves(id) && obstacles(id) <= current);
     let may_lead = |id: &BrokerId| partition.isr.contains(id) && image.is_active(*id) && !(context.is_stopping)(*id);
     election.fittest(topic, partition, |id| may_lead(id) && is_better(*id))

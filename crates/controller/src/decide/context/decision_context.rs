@@ -18,8 +18,10 @@ pub struct DecisionContext<'a> {
     pub wall_time: WallTime,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
-    /// Whether a broker rejoined so recently that clients may still be backing off from reconnecting to it.
+    /// Whether a broker has rejoined the cluster within the last seconds.
     pub is_just_back: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether a broker has just rejoined after a failure, so that clients may still be backing off from it.
+    pub has_just_recovered: &'a dyn Fn(BrokerId) -> bool,
     /// Whether a broker has asked for a controlled shutdown.
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
     pub reports: &'a dyn BrokerReports,

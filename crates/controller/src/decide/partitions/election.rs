@@ -162,10 +162,10 @@ impl Election<'_> {
     }
 
     /// Returns a candidate's sort key; the lowest is the best. Brokers that are not demoted precede demoted ones, and
-    /// within each class fewer leaderships are better. Brokers that have just rejoined the cluster come last, because
+    /// within each class fewer leaderships are better. Brokers that have just recovered from a failure come last, because
     /// clients take several seconds to reconnect to them. Among those, the earliest registration is best.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
-        if (self.context.is_just_back)(id) {
+        if (self.context.has_just_recovered)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)
         } else {
             (false, None, self.draft.image().avoids_leading(id), self.draft.leaderships(id))

@@ -107,6 +107,7 @@ fn check(case: &Case<'_>) {
         image: &image,
         controllers: &Controllers::default(),
         liveness: &|_| Liveness::Gone,
+        has_just_recovered: &|broker| case.just_back.contains(&broker.0),
         is_just_back: &|broker| case.just_back.contains(&broker.0),
         is_stopping: &|_| false,
         reports: &EqualLogs,

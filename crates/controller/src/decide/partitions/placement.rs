@@ -31,7 +31,7 @@ struct Candidate {
 
 impl Placement {
     /// Creates a placement over all registered brokers that are not cordoned. Inactive brokers get replicas only if
-    /// there are not enough active ones.
+    /// there are not enough active ones, or their rack would otherwise have too few.
     pub fn new(image: &MetadataImage) -> Placement {
         let candidates = image
             .brokers
@@ -97,7 +97,7 @@ impl Placement {
                 let leaders = if is_leader { c.leaders } else { 0 };
                 // If two brokers have equally many replicas, prefer the one that leads more partitions. The other one
                 // will soon be chosen as a leader, which gives it another replica anyway.
-                (!c.active, in_rack, c.spare == 0, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
+                (in_rack, !c.active, c.spare == 0, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };
             best.replicas += 1;
@@ -218,6 +218,18 @@ mod tests {
         for seed in 0..20 {
             assert!(place(&image, 4, 2, seed).iter().all(|partition| !partition.contains(&BrokerId(1))));
             assert!(place(&image, 4, 3, seed).iter().all(|partition| partition[2] == BrokerId(1)));
+        }
+    }
+
+    #[test]
+    fn a_rack_gets_followers_although_its_only_broker_is_down_or_in_maintenance() {
+        use BrokerState::{Fenced, Unfenced};
+        for state in [Fenced, Unfenced] {
+            let mut image =
+                image(&[(Some("a"), state), (Some("b"), Unfenced), (Some("b"), Unfenced), (Some("c"), Unfenced)]);
+            image.maintenance.extend((state == Unfenced).then_some(BrokerId(1)));
+            assert!(place(&image, 9, 3, 1).iter().all(|replicas| replicas[2] == BrokerId(1)));
+            assert!(place(&image, 9, 2, 1).iter().all(|replicas| !replicas.contains(&BrokerId(1))));
         }
     }
 

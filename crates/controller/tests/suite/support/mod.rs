@@ -92,6 +92,7 @@ impl World {
             controllers: &self.controllers,
             wall_time: self.wall_time,
             liveness: &liveness,
+            has_just_recovered: &|broker| self.just_back.contains(&broker),
             is_just_back: &|broker| self.just_back.contains(&broker),
             is_stopping: &|broker| self.stopping.contains(&broker),
             reports: &self.reports,
