@@ -3,21 +3,21 @@
 
 mod last_fetch;
 mod partitions;
+mod validity;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use raftsman_metadata::Acls;
 use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_replica::DataWaiter;
 use raftsman_types::{ErrorCode, Principal, StateBudget};
 
 pub use self::last_fetch::LastFetch;
-use self::last_fetch::Validity;
 use self::partitions::TOPIC_IDS_FROM;
 pub(super) use self::partitions::{PartitionNumber, Partitions, SentOffsets, TopicKey};
+use self::validity::Validity;
 use crate::api::Context;
 
 /// The session epochs of full fetch requests: `FIRST` creates a session, and `NONE` fetches without a session.
@@ -76,8 +76,8 @@ pub(super) struct Session {
     pub waiter: DataWaiter,
     /// Whether a partition is watched before it is read, so that it can be skipped until it changes.
     pub watches: bool,
-    /// The ACLs that were in effect during the session's previous request.
-    acls: Option<Acls>,
+    /// `None` before the first read.
+    validity: Option<Validity>,
 }
 
 impl Session {
@@ -86,14 +86,6 @@ impl Session {
     pub fn make_changed_due(&mut self) {
         for number in self.waiter.take_changed() {
             self.partitions.make_due(number);
-        }
-    }
-
-    /// Marks all partitions to be read again if the ACLs have changed, because permissions are checked only when a
-    /// partition is read.
-    pub fn use_acls(&mut self, acls: &Acls) {
-        if self.acls.replace(acls.clone()).is_some_and(|before| before != *acls) {
-            self.partitions.make_all_due();
         }
     }
 }
@@ -113,8 +105,8 @@ pub(super) struct Fetch<'a> {
     sessions: &'a FetchSessions,
     ctx: &'a Context,
     kind: Kind,
-    /// Set if the connection may keep this fetch as its [`LastFetch`].
-    validity: Option<Validity>,
+    /// Whether the connection may keep this fetch as its [`LastFetch`].
+    is_repeatable: bool,
     /// The session id, or 0 without a session.
     id: i32,
     pub session: Session,
@@ -145,7 +137,7 @@ impl FetchSessions {
         version: i16,
     ) -> Result<Fetch<'a>, ErrorCode> {
         let principal = &ctx.caller.principal;
-        let fetch = |kind, id, session, validity| Fetch { sessions: self, ctx, kind, validity, id, session };
+        let fetch = |kind, id, session, is_repeatable| Fetch { sessions: self, ctx, kind, is_repeatable, id, session };
         let topics = std::mem::take(&mut request.topics);
         let id = request.session_id;
         let epoch = request.session_epoch;
@@ -158,8 +150,7 @@ impl FetchSessions {
                 }
             }
             if epoch == NONE && is_cacheable {
-                let (session, validity) = LastFetch::resume(ctx, request, topics, version);
-                return Ok(fetch(Kind::Sessionless, 0, session, Some(validity)));
+                return Ok(fetch(Kind::Sessionless, 0, LastFetch::resume(ctx, request, topics, version), true));
             }
             let partitions = Partitions::new(topics, version);
             let is_first = epoch == FIRST
@@ -168,7 +159,9 @@ impl FetchSessions {
                 && self.all.lock().make_space(self.capacity, partitions.len(), Instant::now());
             let kind =
                 if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sessionless };
-            return Ok(fetch(kind, 0, Session { partitions, watches: is_first, ..Session::default() }, None));
+            let mut session = Session { partitions, watches: is_first, ..Session::default() };
+            session.revalidate(ctx, request, version);
+            return Ok(fetch(kind, 0, session, false));
         }
         if !is_cacheable {
             return Err(ErrorCode::FetchSessionIdNotFound);
@@ -178,7 +171,8 @@ impl FetchSessions {
         for number in session.partitions.update(topics, forgotten, version) {
             session.waiter.forget(number);
         }
-        Ok(fetch(Kind::Next, id, session, None))
+        session.revalidate(ctx, request, version);
+        Ok(fetch(Kind::Next, id, session, false))
     }
 
     fn take(&self, principal: &Principal, id: i32, epoch: i32, has_topic_ids: bool) -> Result<Session, ErrorCode> {
@@ -298,8 +292,8 @@ impl Fetch<'_> {
         let session = std::mem::take(&mut self.session);
         match self.kind {
             Kind::Sessionless => {
-                if let Some(validity) = self.validity.take() {
-                    self.ctx.last_fetch.keep(session, validity, &self.sessions.last_fetches);
+                if self.is_repeatable {
+                    self.ctx.last_fetch.keep(session, &self.sessions.last_fetches);
                 }
                 0
             }

@@ -8,6 +8,7 @@ use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::quotas::EACH_CLIENT;
 use super::sole::{AT, SoleBroker, batch};
+use crate::config::BrokerConfig;
 
 const QUIET: TopicId = TopicId(Uuid([5; 16]));
 const VERSION: i16 = 18;
@@ -194,4 +195,42 @@ async fn a_session_ends_with_its_last_partition_or_when_the_client_says_so() {
     assert_eq!((response.session_id, told(&response)), (0, vec![(QUIET, false)]));
     let next = sole.broker.ask(&reader.request(), VERSION).await.unwrap();
     assert_eq!(next.error_code, ErrorCode::FetchSessionIdNotFound.code());
+}
+
+#[tokio::test]
+async fn an_idle_session_learns_that_the_replica_no_longer_serves() {
+    let mut sole = SoleBroker::new(&[]);
+    sole.add_topic("quiet", QUIET);
+    let (mut reader, _) = Reader::start(&sole).await;
+    assert_eq!(told(&reader.fetch(Vec::new(), 0).await), []);
+    sole.broker.state.replicas.on_deposed();
+    let response = reader.fetch(Vec::new(), 0).await;
+    let errors = response.responses.iter().map(|topic| ErrorCode::from_code(topic.partitions[0].error_code));
+    assert_eq!(Vec::from_iter(errors), [ErrorCode::NotLeaderOrFollower; 2]);
+}
+
+#[tokio::test]
+async fn a_follower_that_leaves_the_isr_sends_an_idle_session_to_the_leader() {
+    let config = BrokerConfig { rack: Some("a".into()), reads_from_nearest: true, ..BrokerConfig::default() };
+    let mut sole = SoleBroker::with_config(&[], config);
+    sole.add_silent_follower();
+    sole.elect(Some(2));
+    let request = |session_id, session_epoch, topics| FetchRequest {
+        session_id,
+        session_epoch,
+        topics,
+        rack_id: "a".into(),
+        ..Default::default()
+    };
+    let outcome = |response: &FetchResponse| {
+        let partition = &response.responses[0].partitions[0];
+        (ErrorCode::from_code(partition.error_code), partition.preferred_read_replica)
+    };
+    let first = sole.broker.ask(&request(0, 0, vec![from(AT.topic_id, 0)]), VERSION).await.unwrap();
+    assert_eq!(outcome(&first), (ErrorCode::None, -1));
+    sole.set_isr(&[2]);
+    let idle = sole.broker.ask(&request(first.session_id, 1, Vec::new()), VERSION).await.unwrap();
+    assert_eq!(outcome(&idle), (ErrorCode::None, 2));
+    let ahead = sole.broker.ask(&request(first.session_id, 2, vec![from(AT.topic_id, 9)]), VERSION).await.unwrap();
+    assert_eq!(outcome(&ahead).0, ErrorCode::NotLeaderOrFollower);
 }

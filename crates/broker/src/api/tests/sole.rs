@@ -36,7 +36,11 @@ impl SoleBroker {
 
     /// Creates a broker with this authorizer, and ACLs that allow everything.
     pub fn with_authorizer(settings: &[(&str, &str)], authorizer: Authorizer) -> SoleBroker {
-        let config = BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::new(authorizer) };
+        SoleBroker::with_config(settings, BrokerConfig::new(authorizer))
+    }
+
+    pub fn with_config(settings: &[(&str, &str)], config: BrokerConfig) -> SoleBroker {
+        let config = BrokerConfig { node_id: BrokerId(1), ..config };
         let broker_1 = broker(1, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]);
         let mut image = MetadataImage { version: 40, cluster_id: Some("test-cluster".into()), ..Default::default() };
         image.allow_all_but("", &[]);
@@ -156,6 +160,14 @@ impl SoleBroker {
         (led.leader, led.leader_epoch) = (leader.map(BrokerId), led.leader_epoch.next());
         topic.partitions.insert(AT.partition, Arc::new(led));
         self.image.topics.insert(topic.id, Arc::new(topic));
+        self.publish();
+    }
+
+    /// Changes the ISR of `orders` within its leader epoch.
+    pub fn set_isr(&mut self, isr: &[i32]) {
+        let topic = Arc::make_mut(self.image.topics.get_mut(&AT.topic_id).unwrap());
+        Arc::make_mut(topic.partitions.get_mut(&AT.partition).unwrap()).isr =
+            isr.iter().copied().map(BrokerId).collect();
         self.publish();
     }
 

@@ -48,9 +48,6 @@ pub async fn handle(
     if let Err(pause) = space {
         return Ok(throttled(fetch, pause));
     }
-    if ctx.authorizer().is_enforcing() {
-        fetch.session.use_acls(&ctx.state.metadata.load().acls);
-    }
     let mut memory = ctx.state.responses.reservation();
     let mut responses = reading::read(ctx, &mut fetch.session, params, &mut memory).await;
     if let Some(format) = down_conversion::format_of(version) {

@@ -1,16 +1,27 @@
 //! Lets consumers fetch from a follower in their own rack (KIP-392), which reduces the cost of cross-zone traffic.
 
-use raftsman_types::{BrokerId, Offset, TopicIdPartition};
+use raftsman_types::{BrokerId, Offset};
 
+use super::resolver::ResolvedPartition;
 use crate::api::Context;
 
-/// Returns the preferred read replica for a consumer in `rack`, if there is one. Returns `None` if the leader is in
-/// that rack, or if `replica.selector.class` does not enable rack-aware selection.
+/// Returns the preferred read replica for a consumer in `rack`, if there is one. Returns `None` if this broker is in
+/// that rack and in sync, or if `replica.selector.class` does not enable rack-aware selection.
 #[inline]
-pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset, rack: &str) -> Option<BrokerId> {
+pub(super) fn nearest(
+    ctx: &Context,
+    resolved: ResolvedPartition,
+    fetch_offset: Offset,
+    rack: &str,
+) -> Option<BrokerId> {
     let config = &ctx.state.config;
-    if rack.is_empty() || !config.reads_from_nearest || config.rack.as_deref() == Some(rack) {
+    let at = resolved.at;
+    if rack.is_empty() || !config.reads_from_nearest {
         return None;
+    }
+    if config.rack.as_deref() == Some(rack) {
+        // A follower outside the ISR names the leader. After an error, kafka-python would stay with the follower.
+        return if resolved.is_in_sync { None } else { ctx.state.metadata.load().partition(at)?.leader };
     }
     let image = ctx.state.metadata.load();
     let mut near = ctx.state.replicas.followers_with(at, fetch_offset);

@@ -243,7 +243,7 @@ impl Reader<'_> {
         #[cfg(test)]
         super::PARTITIONS_READ.set(super::PARTITIONS_READ.get() + 1);
         let at = resolved.ok().map(|resolved| resolved.at);
-        let nearest = at.and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
+        let nearest = resolved.ok().and_then(|resolved| nearest(ctx, resolved, partition.fetch_offset, params.rack));
         let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at);
         let was_full = is_continued && earlier.as_ref().is_some_and(|earlier| earlier.is_full);
         let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.is_empty());
@@ -251,10 +251,12 @@ impl Reader<'_> {
         let mut earlier = earlier.filter(|_| is_continued);
         let mut response = PartitionRead { at, result: Ok(Fetched::default()), nearest, is_full: was_full };
         let wants_records = nearest.is_none() && !was_full;
-        let plan = match resolved.and_then(|resolved| self.plan(resolved, partition, earlier.as_ref(), wants_records)) {
-            Ok(plan) => plan,
-            Err(error) => return PartitionRead { result: Err(error), ..response },
-        };
+        let mut plan =
+            match resolved.and_then(|resolved| self.plan(resolved, partition, earlier.as_ref(), wants_records)) {
+                Ok(plan) => plan,
+                Err(error) => return PartitionRead { result: Err(error), ..response },
+            };
+        plan.read.allows_follower |= nearest.is_some();
         let outcome = match self.read_cached(&plan) {
             Some(outcome) => outcome,
             None => {
@@ -269,6 +271,10 @@ impl Reader<'_> {
             // The records that this fetch has already read (`earlier`) were deleted from the log while the fetch
             // waited.
             response.result = Err(ErrorCode::OffsetOutOfRange);
+        }
+        if !plan.resolved.is_in_sync && matches!(response.result, Err(ErrorCode::OffsetOutOfRange)) {
+            // The log of a replica that has fallen behind must not make the consumer reset its offset.
+            response.result = Err(ErrorCode::NotLeaderOrFollower);
         }
         if let (Some(earlier), Ok(more)) = (earlier, &mut response.result) {
             prepend(earlier, more);
