@@ -85,6 +85,7 @@ pub use metrics::{
     AssignedPartitions, BucketMeasures, CompactionBacklog, LedPartition, RemoteMeasures, ReplicaMeasures,
     ReplicaMetrics, TopicTraffic,
 };
+pub use partition::serving::Certainty;
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
 pub use raftsman_log::{RetentionHold, TransactionMarker};
 pub use raftsman_records::ConsumerLag;

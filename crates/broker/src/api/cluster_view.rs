@@ -1,9 +1,11 @@
+use std::cell::Cell;
 use std::sync::Arc;
 
 use raftsman_metadata::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::api::Context;
+use crate::api::redirect::Leadership;
 use raftsman_replica::ReplicaManager;
 
 /// The cluster as shown to a client, with the broker addresses of the client's listener. If this broker may have lost a
@@ -15,6 +17,8 @@ pub(crate) struct ClusterView<'a> {
     replicas: ReplicaManager,
     /// Whether this broker can forward requests to a controller.
     in_contact: bool,
+    /// What this broker can do without a controller for the partitions that have been looked up.
+    pub(super) leadership: Cell<Leadership>,
 }
 
 /// The leader to report to a client, or the error if there is none.
@@ -32,6 +36,7 @@ impl<'a> ClusterView<'a> {
             this_broker: state.broker_status.node_id,
             replicas: state.replicas.clone(),
             in_contact: state.replicas.is_in_contact(),
+            leadership: Cell::default(),
         }
     }
 
@@ -46,15 +51,22 @@ impl<'a> ClusterView<'a> {
         fenced.filter_map(|broker| Some((&**broker, broker.listener(&self.listener)?)))
     }
 
-    /// Returns the broker that clients should send admin requests to, which tools show as the controller. The first
-    /// choice is the broker on the active controller's node, then this broker, then any other broker. This broker is
-    /// skipped while it has no contact with a controller, because it could not forward the requests.
+    /// Returns the broker that tools show as the controller: the one on the active controller's node, if there is one.
     pub(crate) fn controller(&self) -> BrokerId {
+        self.forwarding_broker([self.image.controller.map(|(id, _)| id), Some(self.this_broker)])
+    }
+
+    /// Returns the broker that the client should send admin requests to, which is this one if possible. librdkafka asks
+    /// again only after it has lost its last connection, so it would keep trying any other broker after that has failed.
+    pub(crate) fn admin_target(&self) -> BrokerId {
+        self.forwarding_broker([Some(self.this_broker), self.image.controller.map(|(id, _)| id)])
+    }
+
+    /// Returns the first of `preferred` that can forward requests to a controller, or else any such broker.
+    fn forwarding_broker(&self, preferred: [Option<BrokerId>; 2]) -> BrokerId {
         let can_forward = |id: &BrokerId| self.in_contact || *id != self.this_broker;
         let able: Vec<BrokerId> = self.brokers().map(|(broker, _)| broker.id).filter(can_forward).collect();
-        let if_able = |id: BrokerId| able.contains(&id).then_some(id);
-        let active = self.image.controller.and_then(|(id, _)| if_able(id));
-        active.or(if_able(self.this_broker)).or(able.first().copied()).unwrap_or(BrokerId::NONE)
+        preferred.into_iter().flatten().find(|id| able.contains(id)).or(able.first().copied()).unwrap_or(BrokerId::NONE)
     }
 
     pub(crate) fn is_alive(&self, id: BrokerId) -> bool {
@@ -69,8 +81,12 @@ impl<'a> ClusterView<'a> {
     /// Returns a partition's leader, or an error code if there is no leader that the client can reach.
     pub(crate) fn leader(&self, at: TopicIdPartition, partition: &PartitionImage) -> VisibleLeader {
         let nobody = |error| VisibleLeader { error, id: BrokerId::NONE };
-        let is_lost = |leader: BrokerId| leader == self.this_broker && self.replicas.has_lost_leadership(at);
-        let Some(leader) = partition.leader.filter(|leader| self.is_alive(*leader) && !is_lost(*leader)) else {
+        let own = partition.leader.filter(|leader| *leader == self.this_broker);
+        let certainty = own.and_then(|_| self.replicas.certainty_without_controller(at));
+        let leadership = certainty.map(Leadership::from).unwrap_or_default();
+        self.leadership.update(|known| known.max(leadership));
+        let Some(leader) = partition.leader.filter(|leader| self.is_alive(*leader) && leadership != Leadership::Lost)
+        else {
             return nobody(ErrorCode::LeaderNotAvailable);
         };
         match self.image.broker(leader).and_then(|broker| broker.listener(&self.listener)) {

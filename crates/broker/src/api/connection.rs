@@ -36,6 +36,7 @@ struct ClientConnection {
     last_fetch: Arc<LastFetch>,
     share: Arc<ShareConnection>,
     is_closed: Arc<AtomicBool>,
+    is_redirected: Arc<AtomicBool>,
     quotas: ConnectionQuotas,
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
@@ -72,6 +73,7 @@ impl Dispatcher for Registry {
             last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),
+            is_redirected: Arc::default(),
             quotas: ConnectionQuotas::new(
                 self.state.quotas.clone(),
                 peer.listener == self.state.config.inter_broker_listener,
@@ -116,6 +118,7 @@ impl ClientConnection {
             last_fetch: self.last_fetch.clone(),
             share: self.share.clone(),
             is_closed: self.is_closed.clone(),
+            is_redirected: self.is_redirected.clone(),
             state: self.state.clone(),
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
@@ -123,7 +126,11 @@ impl ClientConnection {
             return startup_gate::reject(api.key, &mut call);
         }
         self.close.on_request(api.key, self.software.get());
-        let response = (api.begin)(context, call);
+        // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
+        let response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && context.may_be_redirected() {
+            true => self.state.redirect.unless_abandoned((api.begin)(context, call)),
+            false => (api.begin)(context, call),
+        };
         Ok(match self.state.replicas.listening() {
             None => Dispatched { response, overlaps: api.overlaps },
             // After a process pause, the request waits until this broker knows whether it still leads its partitions.
@@ -135,6 +142,9 @@ impl ClientConnection {
 
 impl ConnectionDispatcher for ClientConnection {
     fn poll_close(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
+        if self.is_redirected.load(Ordering::Relaxed) {
+            return Poll::Ready(());
+        }
         self.close.poll(cx, &self.state.failover_close, &self.produced)
     }
 

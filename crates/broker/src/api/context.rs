@@ -12,6 +12,7 @@ use super::data_path::DataPath;
 use super::failover_close::FailoverClose;
 use super::fetch_sessions::{FetchSessions, LastFetch};
 use super::produce_queue::ProduceHistory;
+use super::redirect::Redirect;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
@@ -39,6 +40,8 @@ pub struct Context<S = BrokerState> {
     pub share: Arc<ShareConnection>,
     /// Whether the client has closed the connection.
     pub is_closed: Arc<AtomicBool>,
+    /// Set to close the connection after its running requests, so that the client turns to another broker.
+    pub is_redirected: Arc<AtomicBool>,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
@@ -73,6 +76,7 @@ pub struct BrokerState {
     pub deletion: Deletion,
     pub data_path: DataPath,
     pub failover_close: Arc<FailoverClose>,
+    pub redirect: Redirect,
     pub fetch_sessions: FetchSessions,
     pub blocked_offsets: BlockedOffsets,
     /// The memory budget that limits the total size of the responses that clients have not read yet.

@@ -18,7 +18,7 @@ use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::DataPath;
 use crate::api::Registry;
-use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
+use crate::api::{BrokerState, FetchSessions, Redirect, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
     Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
@@ -94,6 +94,7 @@ pub(super) fn start(
         share,
         client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
         failover_close: Arc::default(),
+        redirect: Default::default(),
         fetch_sessions: FetchSessions::new(config.max_fetch_sessions, config.memory.client_state()),
         blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
@@ -121,13 +122,7 @@ pub(super) fn start(
     background.spawn(state.links.clone().run());
     background.spawn(boxed(state.share.clone().report_progress_periodically(config.node_id)));
     lifecycle.spawn(boxed(crate::budgets::follow_usage(state.clone(), threads.clone())));
-    if config.failover_close {
-        let is_silent = move |broker, timeout| {
-            let peers = peers.clone();
-            async move { peers.is_silent(broker, timeout).await }
-        };
-        background.spawn(boxed(state.failover_close.clone().run(config.node_id, state.metadata.clone(), is_silent)));
-    }
+    background.spawn(boxed(guide_clients(state.clone(), peers)));
     let stuck_writes = state.replicas.stuck_writes();
     lifecycle.spawn(boxed(replace_stuck_network_threads(stuck_writes, state.metadata.clone(), threads.clone())));
     let opening =
@@ -246,6 +241,20 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
 /// How long a starting broker waits to be unfenced before it accepts connections. Clients wait in the listen backlog
 /// meanwhile. If the broker is still fenced afterwards, it rejects their requests, so that they try other brokers.
 const CLIENTS_WAIT: Duration = Duration::from_secs(2);
+
+/// Makes clients look for new leaders when this broker or another one is isolated.
+async fn guide_clients(state: Arc<BrokerState>, peers: Peers) {
+    let after_silent_failures = async {
+        if state.config.failover_close {
+            let is_silent = |broker, timeout| peers.is_silent(broker, timeout);
+            state.failover_close.clone().run(state.config.node_id, state.metadata.clone(), is_silent).await;
+        }
+    };
+    tokio::join!(
+        after_silent_failures,
+        Redirect::run(state.clone(), |broker, timeout| peers.is_stopped(broker, timeout))
+    );
+}
 
 /// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` rejects
 /// requests that arrive before the broker is first unfenced.

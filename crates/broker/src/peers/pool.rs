@@ -148,6 +148,12 @@ impl Peers {
         }
     }
 
+    /// Whether the broker's address refuses a new connection, as it does after its process has ended.
+    pub(crate) async fn is_stopped(&self, broker: BrokerId, timeout: Duration) -> bool {
+        let opened = tokio::time::timeout(timeout, self.open(broker)).await;
+        matches!(opened, Ok(Err(PeerError::Connection { error, .. })) if error.kind() == ErrorKind::ConnectionRefused)
+    }
+
     async fn open(&self, broker: BrokerId) -> Result<Connection, PeerError> {
         let (host, port) = self.address_of(broker)?;
         let image = self.image();

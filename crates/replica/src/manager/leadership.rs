@@ -9,6 +9,7 @@ use crate::ReplicaManager;
 use crate::contact::heartbeats::HeartbeatOutcome;
 use crate::partition::Partition;
 use crate::partition::core::Core;
+use crate::partition::serving::Certainty;
 
 impl ReplicaManager {
     /// Records the controller's response to a heartbeat that was sent at `sent`. The response confirms this broker's
@@ -44,8 +45,13 @@ impl ReplicaManager {
     /// This has two possible causes. Another broker may have become leader. Or this broker can reach neither the
     /// controllers nor the followers that could have been elected in its place.
     pub fn has_lost_leadership(&self, at: TopicIdPartition) -> bool {
-        let core = self.core();
-        !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
+        self.certainty_without_controller(at) == Some(Certainty::Lost)
+    }
+
+    /// How certain this broker is that it still leads the partition. `None` while a controller responds, or if the
+    /// metadata names another leader.
+    pub fn certainty_without_controller(&self, at: TopicIdPartition) -> Option<Certainty> {
+        if self.is_in_contact() { None } else { self.partition(at)?.leader_certainty() }
     }
 
     /// If this process has just resumed from a pause, returns a future that completes once the broker knows whether it
@@ -78,7 +84,7 @@ impl ReplicaManager {
     pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
-            && self.inner.replicas().iter().all(|partition| !partition.has_lost_leadership())
+            && self.inner.replicas().iter().all(|partition| partition.leader_certainty() != Some(Certainty::Lost))
         {
             core.contact.stop_listening();
         }

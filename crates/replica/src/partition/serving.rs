@@ -10,7 +10,7 @@ use crate::{AppendError, FetchError};
 
 /// How certain a leader is that it still leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Certainty {
+pub enum Certainty {
     /// This broker is certain that no other broker leads.
     Sure,
     /// No controller responds, but within the session timeout every follower that could become leader has confirmed
@@ -57,10 +57,10 @@ impl Partition {
         if self.certainty(leader) == Certainty::Sure { error } else { FetchError::NotLeaderOrFollower }
     }
 
-    /// Whether this replica must stop serving clients, although the metadata still names it as the leader.
-    pub fn has_lost_leadership(&self) -> bool {
-        let state = self.state.lock();
-        matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
+    /// How certain this replica is that it still leads, or `None` if the metadata names another leader.
+    pub fn leader_certainty(&self) -> Option<Certainty> {
+        let Role::Leader(leader) = &self.state.lock().role else { return None };
+        Some(self.certainty(leader))
     }
 
     /// While no controller responds, a leader relies on its followers to confirm that it still leads. Returns whether

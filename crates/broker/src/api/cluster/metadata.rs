@@ -72,12 +72,13 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
             once.map(|topic| response.describe_requested(&image, topic)).collect()
         }
     };
+    ctx.redirect_after_lookup(view.leadership.get());
     let cluster_authorized_operations =
         if request.include_cluster_authorized_operations { ctx.cluster_operations() } else { i32::MIN };
     Ok(MetadataResponse {
         brokers: brokers(ctx, &view),
         cluster_id: image.cluster_id.as_deref().map(Str::copy_from),
-        controller_id: view.controller().0,
+        controller_id: view.admin_target().0,
         topics,
         cluster_authorized_operations,
         ..Default::default()

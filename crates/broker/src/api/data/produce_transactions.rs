@@ -116,7 +116,13 @@ impl Transactions {
     pub async fn ask(&mut self, ctx: &Context, version: i16) {
         let Some(question) = self.question.take() else { return };
         let producer = (question.transactional_id.clone(), question.producer.id);
-        let outcomes = ctx.state.transactions.join(question).await;
+        let outcomes = tokio::select! {
+            biased;
+            outcomes = ctx.state.transactions.join(question) => outcomes,
+            () = ctx.state.redirect.abandoned() => {
+                return self.by_partition.values_mut().for_each(|status| *status = Err(ErrorCode::NotLeaderOrFollower));
+            }
+        };
         if outcomes.iter().any(|(_, error)| *error == ErrorCode::None) {
             *ctx.produced.confirmed_producer.lock() = Some(producer);
         }

@@ -10,6 +10,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster_view::ClusterView;
 use crate::api::internal_topics;
+use crate::api::redirect::Leadership;
 use crate::api::{CloseReason, Context};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
@@ -48,8 +49,8 @@ pub async fn handle(
         _ => {}
     }
     let image = ctx.state.metadata.load();
-    let find = |key: &Str| find(ctx, &image, request.key_type, key);
-    let mut found = keys.iter().zip(checked).map(|(key, checked)| (key, checked.and_then(|()| find(key))));
+    let found = find_all(ctx, &image, request.key_type, keys, checked)?;
+    let mut found = keys.iter().zip(found);
     if version < SEVERAL_KEYS_FROM
         && let Some((_, only)) = found.next()
     {
@@ -72,7 +73,33 @@ fn authorize(ctx: &Context, key_type: i8, key: &str) -> Result<(), LookupError> 
     }
 }
 
-fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<CoordinatorAddress, LookupError> {
+fn find_all(
+    ctx: &Context,
+    image: &MetadataImage,
+    key_type: i8,
+    keys: &[Str],
+    checked: Vec<Result<(), LookupError>>,
+) -> Result<Vec<Result<CoordinatorAddress, LookupError>>, CloseReason> {
+    let view = ClusterView::new(ctx, image);
+    let found =
+        keys.iter().zip(checked).map(|(key, checked)| checked.and_then(|()| find(ctx, image, &view, key_type, key)));
+    let found = found.collect();
+    let leadership = view.leadership.get();
+    // An error would make librdkafka forget the new coordinator that another broker has just named.
+    if leadership == Leadership::Lost && ctx.must_redirect(leadership) {
+        return Err(CloseReason::already_logged("this broker does not know the coordinator"));
+    }
+    ctx.redirect_after_lookup(leadership);
+    Ok(found)
+}
+
+fn find(
+    ctx: &Context,
+    image: &MetadataImage,
+    view: &ClusterView<'_>,
+    key_type: i8,
+    key: &Str,
+) -> Result<CoordinatorAddress, LookupError> {
     let not_available = || reject(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     let topic = match key_type {
         GROUP => OFFSETS_TOPIC,
@@ -85,7 +112,6 @@ fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result
     };
     let topic = image.topic_by_name(topic).ok_or_else(not_available)?;
     let index = partition_for(key, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
-    let view = ClusterView::new(ctx, image);
     let at = TopicIdPartition { topic_id: topic.id, partition: index };
     let leader = topic.partition(index).map(|partition| view.leader(at, partition)).ok_or_else(not_available)?;
     let broker = view.brokers().find(|(broker, _)| broker.id == leader.id);

@@ -86,3 +86,11 @@ async fn a_broker_that_stopped_in_an_orderly_way_is_not_listed_any_longer() {
     broker.state.metadata.publish(Arc::new(without_broker_2()));
     assert_eq!(leader_of_partition_1(&broker).await, (1, vec![1]));
 }
+
+#[tokio::test]
+async fn admin_requests_go_to_the_responding_broker_and_not_to_the_active_controllers_node() {
+    let broker = TestBroker::of_cluster();
+    let controller = Some((BrokerId(2), Default::default()));
+    broker.state.metadata.publish(Arc::new(MetadataImage { controller, ..with_broker_2(BrokerState::Unfenced) }));
+    assert_eq!(broker.ask(&MetadataRequest::default(), 12).await.unwrap().controller_id, 1);
+}

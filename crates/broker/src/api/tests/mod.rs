@@ -21,6 +21,7 @@ mod old_formats;
 mod produce_transactions;
 mod quotas;
 mod read_committed;
+mod redirect;
 mod rejections;
 mod repeated_fetches;
 mod schema_validation;
@@ -142,6 +143,7 @@ impl TestBroker {
             share,
             client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
             failover_close: Arc::default(),
+            redirect: Default::default(),
             fetch_sessions: FetchSessions::new(config.max_fetch_sessions, config.memory.client_state()),
             blocked_offsets: Default::default(),
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),

@@ -1,0 +1,74 @@
+//! What a broker without a controller does with its clients.
+
+use std::task::{Context, Waker};
+use std::time::{Duration, Instant};
+
+use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
+use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
+use raftsman_protocol::messages::metadata::MetadataRequest;
+use raftsman_types::{TopicId, Uuid};
+
+use super::sole::SoleBroker;
+use crate::api::redirect::{Leadership, Redirect};
+
+const OLD_CONNECTION: Duration = Duration::from_secs(5);
+
+async fn is_closed_after_lookup(sole: &mut SoleBroker, software: &'static str, connected_at: Instant) -> bool {
+    sole.broker.reconnect(connected_at);
+    let request = ApiVersionsRequest {
+        client_software_name: software.into(),
+        client_software_version: "1".into(),
+        ..Default::default()
+    };
+    sole.broker.ask(&request, 3).await.unwrap();
+    let response = sole.broker.ask(&MetadataRequest { topics: None, ..Default::default() }, 12).await.unwrap();
+    assert_eq!(response.brokers.len(), 2, "the client learns where else to ask");
+    sole.broker.client.lock().poll_close(&mut Context::from_waker(Waker::noop())).is_ready()
+}
+
+#[tokio::test]
+async fn a_replaced_leader_responds_to_a_lookup_and_then_closes_the_connection() {
+    let mut sole = SoleBroker::new(&[]);
+    sole.add_silent_follower();
+    let state = sole.broker.state.clone();
+    tokio::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(false)));
+    let old = Instant::now() - OLD_CONNECTION;
+    assert!(!is_closed_after_lookup(&mut sole, "librdkafka", old).await);
+    state.replicas.on_deposed();
+    state.redirect.abandoned().await;
+    assert!(is_closed_after_lookup(&mut sole, "librdkafka", old).await);
+    assert!(!is_closed_after_lookup(&mut sole, "raftsman", old).await);
+    assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() + OLD_CONNECTION).await);
+}
+
+#[tokio::test]
+async fn the_last_running_broker_keeps_its_clients() {
+    let mut sole = SoleBroker::new(&[]);
+    sole.add_silent_follower();
+    sole.broker.state.replicas.on_deposed();
+    let (sender, mut probes) = tokio::sync::mpsc::unbounded_channel();
+    tokio::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| std::future::ready(sender.send(id).is_ok())));
+    probes.recv().await.unwrap();
+    assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() - OLD_CONNECTION).await);
+}
+
+#[tokio::test]
+async fn a_waiting_request_is_given_up() {
+    let sole = SoleBroker::new(&[]);
+    let request = CreateTopicsRequest { timeout_ms: 60_000, ..Default::default() };
+    let isolate = async { sole.broker.state.redirect.set(Some(Leadership::Lost)) };
+    let (reply, ()) = tokio::join!(biased; sole.broker.request(&request, 7), isolate);
+    assert!(reply.is_err());
+}
+
+#[tokio::test]
+async fn a_replaced_coordinator_does_not_claim_that_there_is_none() {
+    let mut sole = SoleBroker::new(&[]);
+    sole.add_topic(crate::coordinator::OFFSETS_TOPIC, TopicId(Uuid([4; 16])));
+    let request = FindCoordinatorRequest { key: "group".into(), ..Default::default() };
+    assert_eq!(sole.broker.ask(&request, 3).await.unwrap().node_id, 1);
+    sole.broker.state.replicas.on_deposed();
+    sole.broker.state.redirect.set(Some(Leadership::Lost));
+    assert!(sole.broker.request(&request, 3).await.is_err());
+}
