@@ -12,7 +12,7 @@ pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
 
 /// The maximum size of a checkpoint or snapshot file, enough for a million lines with the longest topic names. A larger
 /// file is rejected as invalid.
-const MAX_SMALL_FILE_BYTES: u64 = 256 << 20;
+pub(crate) const MAX_SMALL_FILE_BYTES: u64 = 256 << 20;
 
 /// Writes and syncs a temporary file, renames it into place and syncs the directory.
 pub(crate) fn write_atomically(fs: &dyn FileSystem, path: &Path, bytes: &[u8]) -> Result<(), StorageError> {

@@ -365,7 +365,10 @@ impl Log {
         let file = segment.reader(&self.storage)?;
         let start = segment.checked_floor_position(&self.storage, from)?;
         let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, 4 * LOOKUP_BLOCK_BYTES);
-        let backlog = Backlog { offsets: from..self.end_of_segment(i), written_by: segment.modified(&self.storage)? };
+        // The batches after the last checkpoint are only seconds older than the file, and the most likely to be retried.
+        let checkpointed = Some(self.checkpointed_recovery_point).filter(|offset| *offset > 0);
+        let end = self.end_of_segment(i).min(checkpointed.unwrap_or(Offset::MAX));
+        let backlog = Backlog { offsets: from..end, written_by: segment.modified(&self.storage)? };
         while let Scanned::Batch(header) = scanner.header()? {
             if header.base_offset >= from && header.has_producer_id() {
                 let control = match header.is_control() {

@@ -14,14 +14,21 @@ use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::age::Backlog;
-use super::entry::{AppendedBatch, ProducerEntry};
+use super::budget::RETRY_WINDOW_MS;
+use super::entry::{AppendedBatch, BATCHES_PER_PRODUCER, ProducerEntry};
 use super::state::ProducerState;
 use super::unreplicated::UnreplicatedTransactions;
+use crate::atomic_file::MAX_SMALL_FILE_BYTES;
 
 const VERSION: i16 = 1;
 const HEADER_BYTES: usize = 10;
 pub(super) const ENTRY_BYTES: usize = 46;
 const TIME_ENTRY: Offset = -2;
+/// A snapshot has up to this many of the most recent producers, however long they have been idle.
+const MAX_IDLE_PRODUCERS: usize = 10_000;
+/// With the producers that can still retry, it has up to this many. That keeps it below the size that can be read.
+const MAX_PRODUCERS: usize = 500_000;
+const _: () = assert!(MAX_PRODUCERS * (BATCHES_PER_PRODUCER + 1) * ENTRY_BYTES < MAX_SMALL_FILE_BYTES as usize / 3 * 2);
 /// The size of the fixed part of the trailer that Raftsman adds after the producer entries. The snapshot's CRC covers
 /// the trailer, and Kafka ignores the trailer.
 ///
@@ -104,7 +111,13 @@ impl ProducerSnapshot {
 
 pub(crate) fn encode_snapshot(state: &ProducerState, offset: Offset, seal: TransactionSeal) -> Vec<u8> {
     let none = [AppendedBatch { last_sequence: -1, last_offset: -1, offset_delta: 0 }];
-    let entries = state.entries();
+    let mut entries = state.entries();
+    let newest = entries.last().map_or(0, |(_, entry)| entry.written_at);
+    let mut newer = entries.len();
+    entries.retain(|(_, entry)| {
+        newer -= 1;
+        is_stored(entry, newer, newest)
+    });
     let contemporaries = || entries.chunk_by(|(_, a), (_, b)| a.written_at == b.written_at);
     let count = contemporaries().count() + entries.iter().map(|(_, entry)| entry.batches.len().max(1)).sum::<usize>();
     let trailer_bytes = TRAILER_BYTES + state.unreplicated.entries().count() * TRANSACTION_BYTES;
@@ -120,6 +133,13 @@ pub(crate) fn encode_snapshot(state: &ProducerState, offset: Offset, seal: Trans
     }
     push_trailer(&mut bytes, offset, seal, &state.unreplicated);
     finish(bytes, count)
+}
+
+/// Each segment has a snapshot, so the idle producers that fit into memory could take more space than the records.
+/// `newer` producers have written after this one, the last of them at `newest`.
+fn is_stored(entry: &ProducerEntry, newer: usize, newest: i64) -> bool {
+    let can_retry = newest.saturating_sub(entry.written_at) < RETRY_WINDOW_MS;
+    entry.transaction_start >= 0 || newer < if can_retry { MAX_PRODUCERS } else { MAX_IDLE_PRODUCERS }
 }
 
 fn push_entry(bytes: &mut Vec<u8>, id: ProducerId, entry: &ProducerEntry, batch: &AppendedBatch) {
@@ -339,6 +359,23 @@ mod tests {
         let snapshot = decode_snapshot(ours.clone(), 10).expect("whole");
         let unaware = ProducerState::of(snapshot.entries().map(|it| (it.producer_id, it.to_producer(10))));
         assert_eq!(unaware.get(ProducerId(7)).expect("stored").batches, load(ours).batches);
+    }
+
+    #[test]
+    fn a_snapshot_limits_its_producers_but_has_every_open_transaction() {
+        let entry = |written_at, transaction_start| ProducerEntry {
+            written_at,
+            transaction_start,
+            ..ProducerEntry::new(ProducerEpoch(0))
+        };
+        for (interval_ms, expected) in [(1, 10_100), (1000, MAX_IDLE_PRODUCERS + 1)] {
+            let producers =
+                (0..10_100).map(|id| (ProducerId(id), entry(id * interval_ms, if id == 0 { 3 } else { -1 })));
+            let bytes = encode_snapshot(&ProducerState::of(producers), 10, TransactionSeal::default());
+            let ids = Vec::from_iter(snapshot_entries(&bytes).expect("whole").iter().map(|it| it.producer_id.0));
+            assert_eq!((ids.len(), ids.first(), ids.last()), (expected, Some(&0), Some(&10_099)));
+        }
+        assert!(is_stored(&entry(0, -1), MAX_PRODUCERS - 1, 0) && !is_stored(&entry(0, -1), MAX_PRODUCERS, 0));
     }
 
     #[test]

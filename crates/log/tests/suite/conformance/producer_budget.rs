@@ -232,3 +232,23 @@ fn logs_evict_from_each_other_concurrently() {
     });
     broker.check_memory();
 }
+
+#[test]
+fn after_a_crash_a_batch_above_the_recovery_point_is_recent_whatever_its_timestamp() {
+    let mut broker = Broker::new(BUDGET, 1 << 20);
+    for producer in 0..BUDGET as i64 {
+        broker.append(0, stamped(producer, 0, START), START);
+    }
+    let now = START + 3000;
+    broker.append(1, batch(1, 0), now);
+    let recovery_point = broker.logs[1].flush(WallTime(now)).expect("flushed");
+    broker.logs[1].on_recovery_point_checkpointed(recovery_point).expect("noted");
+    for records in [stamped(100, 0, now - HOUR), batch(200, 0), stamped(101, 0, now)] {
+        broker.append(1, records, now);
+    }
+    broker.restart(false, now);
+    for producer in 200..205 {
+        broker.append(0, stamped(producer, 0, now), now);
+    }
+    assert_eq!(broker.known(1), [100, 101]);
+}
