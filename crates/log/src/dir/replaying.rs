@@ -60,12 +60,11 @@ impl LogDirectory {
             self.save_unmatched(&content, &replayed.unmatched, found)?;
         }
         if let Some(example) = replayed.unmatched.first() {
-            tracing::warn!(
+            tracing::debug!(
                 directory = %self.path.display(),
                 partitions = replayed.unmatched.len(),
                 %example,
-                "the journal has records of replicas that are not here; unless these were deleted or moved by the \
-                 broker, their directories lack the records of the last seconds"
+                "the journal has entries of replicas that were deleted, moved or reported as missing"
             );
         }
         self.journal.remove()?;

@@ -195,9 +195,9 @@ impl File for IsolatedFile {
         self.change(Short, Change::Write, move |file| file.detach_page(position))
     }
 
-    fn bypass_cache(&self) {
+    fn bypass_cache(&self) -> bool {
         self.is_direct.store(true, Ordering::Relaxed);
-        self.inner.bypass_cache();
+        self.inner.bypass_cache()
     }
 
     fn cache_writes(&self, caches: bool) {

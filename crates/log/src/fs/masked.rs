@@ -81,8 +81,8 @@ impl File for MaskedFile {
         Ok((position - offset) as usize)
     }
 
-    fn bypass_cache(&self) {
-        self.inner.bypass_cache();
+    fn bypass_cache(&self) -> bool {
+        self.inner.bypass_cache()
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {

@@ -230,8 +230,10 @@ pub trait File: Send + Sync + fmt::Debug {
     }
 
     /// Bypasses the page cache for later reads, if supported. Use only for sequential reads of data written before this
-    /// call.
-    fn bypass_cache(&self) {}
+    /// call. Returns whether it is supported.
+    fn bypass_cache(&self) -> bool {
+        false
+    }
 
     /// Hints whether later writes should stay in the page cache. By default, large writes are not cached.
     fn cache_writes(&self, _caches: bool) {}

@@ -278,10 +278,11 @@ impl File for RealFile {
         super::read_and_discard(self, offset + loaded as u64, length - loaded)
     }
 
-    fn bypass_cache(&self) {
+    fn bypass_cache(&self) -> bool {
         if self.platform.set_direct(&self.file, true) {
             self.window.get_or_init(Box::default);
         }
+        self.window.get().is_some()
     }
 
     fn cache_writes(&self, caches: bool) {

@@ -5,7 +5,8 @@
 //! again. Dropping the pages instead can leave lasting read errors on ext4.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use raftsman_records::RecordBatch;
 use raftsman_types::{Offset, WallTime};
@@ -14,13 +15,15 @@ use super::Log;
 use super::partition_files::{overwrite_topic_id, snapshot_path, topic_id_path};
 use crate::atomic_file::read_small;
 use crate::error::{IoContext, StorageError};
-use crate::fs::OpenMode;
+use crate::fs::{File, OpenMode, read_full_at};
 use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 use crate::verdict::Evidence;
 
 const BLOCK_BYTES: usize = 1 << 20;
+/// Rewriting needs space on a copy-on-write file system, and must leave this much.
+const MIN_FREE_BYTES: u64 = 512 << 20;
 
 /// Rewrites the producer snapshots and indexes of the rolls that may not have been synced, and returns their paths for
 /// the next flush. Call this before the files are verified, because the kernel can drop a clean page at any time.
@@ -97,6 +100,7 @@ fn rewrite_segment(storage: &LogStorage, segment: &Segment, from: Offset) -> Res
     let file = segment.file_to_write(storage)?;
     let start = segment.checked_floor_position(storage, from)?;
     let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, BLOCK_BYTES);
+    let disk = direct_reader_if_space_is_short(storage, &path, segment.size - start)?;
     let mut block = Vec::new();
     while scanner.position() < segment.size {
         let Scanned::Batch(header) = scanner.header()? else { return Err(changed()) };
@@ -107,7 +111,10 @@ fn rewrite_segment(storage: &LogStorage, segment: &Segment, from: Offset) -> Res
         }
         scanner.skip(&header);
         if block.len() >= BLOCK_BYTES || scanner.position() == segment.size {
-            file.write_all_at(&block, scanner.position() - block.len() as u64).context("write", &path)?;
+            let position = scanner.position() - block.len() as u64;
+            if !disk.as_ref().is_some_and(|disk| has_bytes(&**disk, &block, position)) {
+                file.write_all_at(&block, position).context("write", &path)?;
+            }
             block.clear();
         }
     }
@@ -116,4 +123,24 @@ fn rewrite_segment(storage: &LogStorage, segment: &Segment, from: Offset) -> Res
         storage.fs.set_modified(&path, modified).context("set the time of", &path)?;
     }
     Ok(())
+}
+
+/// With little space, only the blocks that the disk lacks are written. That is not the rule, because some file systems
+/// serve direct reads from the page cache, as ext4 does with `data=journal`.
+fn direct_reader_if_space_is_short(
+    storage: &LogStorage,
+    path: &Path,
+    bytes: u64,
+) -> Result<Option<Arc<dyn File>>, StorageError> {
+    if storage.fs.space(&storage.directory).context("measure", &storage.directory)?.free >= bytes + MIN_FREE_BYTES {
+        return Ok(None);
+    }
+    let file = storage.fs.open(path, OpenMode::Read).context("open", path)?;
+    Ok(file.bypass_cache().then_some(file))
+}
+
+/// A block that cannot be read counts as missing.
+fn has_bytes(file: &dyn File, expected: &[u8], position: u64) -> bool {
+    let mut stored = vec![0; expected.len()];
+    read_full_at(file, &mut stored, position).is_ok_and(|length| stored[..length] == *expected)
 }

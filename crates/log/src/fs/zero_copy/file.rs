@@ -141,8 +141,8 @@ impl File for ZeroCopyFile {
         self.access_at(offset, length, || self.inner.load(offset, length))
     }
 
-    fn bypass_cache(&self) {
-        self.inner.bypass_cache();
+    fn bypass_cache(&self) -> bool {
+        self.inner.bypass_cache()
     }
 
     fn cache_writes(&self, caches: bool) {
