@@ -22,12 +22,14 @@ const CHUNK_BYTES: usize = 128 << 10;
 /// # Errors
 /// Has the kind `Other` if the store is in use. Unlike sled's errors, tells an unreadable block from a failed write.
 pub(super) fn prepare(store: &Path) -> io::Result<()> {
-    let _lock = lock(&store.join("db"))?;
+    let data = lock(&store.join("db"))?;
     let blobs = store.join("blobs");
     if blobs.is_dir() {
         prepare_directory(&blobs)?;
     }
-    prepare_directory(store)
+    prepare_directory(store)?;
+    // sled already writes while it recovers.
+    data.map_or(Ok(()), |data| set_synchronous(&data, true))
 }
 
 /// Takes sled's file lock, so that no file of an open store is changed. A new store has no file to lock.
