@@ -20,6 +20,8 @@ struct Candidate {
     id: BrokerId,
     rack: Option<Arc<str>>,
     active: bool,
+    /// Unlike `active`, this includes a broker in maintenance.
+    is_running: bool,
     leaders: u32,
     replicas: u32,
     /// How many more replicas the broker gets before others are preferred.
@@ -41,6 +43,7 @@ impl Placement {
                 id: broker.id,
                 rack: broker.rack.clone(),
                 active: broker.state == BrokerState::Unfenced && !image.is_in_maintenance(broker.id),
+                is_running: broker.state == BrokerState::Unfenced,
                 leaders: 0,
                 replicas: 0,
                 spare: u64::MAX,
@@ -91,13 +94,24 @@ impl Placement {
         let mut racks: BTreeMap<Option<Arc<str>>, u32> = BTreeMap::new();
         while replicas.len() < replication_factor {
             let is_leader = replicas.is_empty();
+            // A majority of running replicas takes precedence over racks, so that the partition accepts writes.
+            let must_run = replicas.len() <= replication_factor / 2;
             let free = self.candidates.iter_mut().filter(|c| !replicas.contains(&c.id) && (c.active || !is_leader));
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
                 // If two brokers have equally many replicas, prefer the one that leads more partitions. The other one
                 // will soon be chosen as a leader, which gives it another replica anyway.
-                (in_rack, !c.active, c.spare == 0, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
+                (
+                    must_run && !c.is_running,
+                    in_rack,
+                    !c.active,
+                    c.spare == 0,
+                    leaders,
+                    c.replicas,
+                    Reverse(c.leaders),
+                    c.tiebreaker,
+                )
             });
             let Some(best) = best else { break };
             best.replicas += 1;
@@ -230,6 +244,17 @@ mod tests {
             image.maintenance.extend((state == Unfenced).then_some(BrokerId(1)));
             assert!(place(&image, 9, 3, 1).iter().all(|replicas| replicas[2] == BrokerId(1)));
             assert!(place(&image, 9, 2, 1).iter().all(|replicas| !replicas.contains(&BrokerId(1))));
+        }
+    }
+
+    #[test]
+    fn racks_that_are_down_get_only_a_minority_of_the_replicas() {
+        let mut brokers = vec![(Some("a"), BrokerState::Unfenced); 3];
+        brokers.extend([(Some("b"), BrokerState::Fenced), (Some("c"), BrokerState::Fenced)]);
+        for (factor, down) in [(2, 0), (3, 1), (4, 1)] {
+            for replicas in place(&image(&brokers), 6, factor, 1) {
+                assert_eq!(replicas.iter().filter(|id| id.0 > 3).count(), down, "{replicas:?}");
+            }
         }
     }
 
