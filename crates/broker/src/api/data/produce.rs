@@ -27,6 +27,8 @@ use crate::api::produce_queue::AppendTurn;
 
 /// The first Produce version that accepts only record format v2.
 const V2_ONLY_FROM: i16 = 3;
+/// The least time that acks=1 waits for a flush. As in Kafka, the request's timeout limits only replication.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(30);
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 4;
 /// From this version on zstd may be used (KIP-110).
@@ -298,7 +300,7 @@ async fn await_storage(ctx: &Context, topic: &mut Topic, acks: Acks, is_leader_s
         let Ok(appended) = append.outcome else { continue };
         let mut stored = Ok(());
         if acks == Acks::Leader && appended.needs_flush {
-            stored = ctx.state.replicas.await_flush(at, appended, deadline).await;
+            stored = ctx.state.replicas.await_flush(at, appended, deadline.max(Instant::now() + FLUSH_TIMEOUT)).await;
         }
         if stored.is_ok() && (acks == Acks::All || is_leader_stopping) {
             stored = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline).await;
