@@ -46,22 +46,22 @@ fn must_redirect(requested: Leadership, all: Leadership) -> bool {
     matches!(deciding, Leadership::None | Leadership::Lost)
 }
 
-/// The leadership of all this broker's partitions. `None` while it has a controller, or no other broker runs.
+/// The leadership of all this broker's partitions. `None` while it has a controller, or no other broker seems to have one.
 #[derive(Default)]
 pub struct Redirect(watch::Sender<Option<Leadership>>);
 
 impl Redirect {
-    /// Follows the broker's contact with the controllers. `is_stopped` probes another broker with a timeout.
+    /// Follows the broker's contact with the controllers. `may_have_controller` probes another broker with a timeout.
     pub(crate) async fn run<F: Future<Output = bool>>(
         state: Arc<BrokerState>,
-        is_stopped: impl Fn(BrokerId, Duration) -> F,
+        may_have_controller: impl Fn(BrokerId, Duration) -> F,
     ) {
         loop {
             state.replicas.wait_for_contact(false).await;
             let follow_leadership = async {
                 loop {
                     sleep(GRACE).await;
-                    state.redirect.set(assess(&state, &is_stopped).await);
+                    state.redirect.set(assess(&state, &may_have_controller).await);
                 }
             };
             tokio::select! {
@@ -111,7 +111,7 @@ fn redirects_all(all: &Option<Leadership>) -> bool {
 
 async fn assess<F: Future<Output = bool>>(
     state: &BrokerState,
-    is_stopped: impl Fn(BrokerId, Duration) -> F,
+    may_have_controller: impl Fn(BrokerId, Duration) -> F,
 ) -> Option<Leadership> {
     let led = state.replicas.partitions().into_iter().filter_map(|at| state.replicas.certainty_without_controller(at));
     let all = led.map(Leadership::from).max().unwrap_or_default();
@@ -119,7 +119,7 @@ async fn assess<F: Future<Output = bool>>(
     // A client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
     for id in Vec::from_iter(image.brokers.keys().copied()) {
         let is_alternative = id != state.config.node_id && image.is_active(id);
-        if is_alternative && (all == Leadership::Confirmed || !is_stopped(id, GRACE / 4).await) {
+        if is_alternative && may_have_controller(id, GRACE / 2).await {
             return Some(all);
         }
     }
@@ -129,7 +129,9 @@ async fn assess<F: Future<Output = bool>>(
 impl Context {
     /// Raftsman's own clients ask the brokers in turn, and `raftsman health` has to reach this very broker.
     pub(super) fn may_be_redirected(&self) -> bool {
-        self.software.get().is_none_or(|(name, _)| &**name != "raftsman")
+        // A bootstrap connection does not name its software.
+        let name = self.software.get().map(|(name, _)| &**name).or(self.caller.client_id.as_deref());
+        name.is_none_or(|name| !name.starts_with("raftsman"))
     }
 
     /// Whether the client of a lookup is better off with another broker.

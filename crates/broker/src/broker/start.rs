@@ -252,7 +252,7 @@ async fn guide_clients(state: Arc<BrokerState>, peers: Peers) {
     };
     tokio::join!(
         after_silent_failures,
-        Redirect::run(state.clone(), |broker, timeout| peers.is_stopped(broker, timeout))
+        Redirect::run(state.clone(), |broker, timeout| peers.may_have_controller(broker, timeout))
     );
 }
 

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_net::{ExpectedNode, Security};
 use raftsman_protocol::Request;
+use raftsman_protocol::messages::describe_cluster::DescribeClusterRequest;
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
@@ -148,10 +149,15 @@ impl Peers {
         }
     }
 
-    /// Whether the broker's address refuses a new connection, as it does after its process has ended.
-    pub(crate) async fn is_stopped(&self, broker: BrokerId, timeout: Duration) -> bool {
-        let opened = tokio::time::timeout(timeout, self.open(broker)).await;
-        matches!(opened, Ok(Err(PeerError::Connection { error, .. })) if error.kind() == ErrorKind::ConnectionRefused)
+    /// Whether a broker has a controller, or may be beyond a network partition. A broker whose address fails immediately
+    /// is probably stopped. Each of two attempts takes up to `timeout`.
+    pub(crate) async fn may_have_controller(&self, broker: BrokerId, timeout: Duration) -> bool {
+        match tokio::time::timeout(timeout, self.ask_with_retries(broker, &DescribeClusterRequest::default(), 2)).await
+        {
+            Ok(described) => described.is_ok_and(|cluster| !cluster.is_stale),
+            // Only a new connection shows that the host is gone.
+            Err(_) => tokio::time::timeout(timeout, self.open(broker)).await.is_err(),
+        }
     }
 
     async fn open(&self, broker: BrokerId) -> Result<Connection, PeerError> {

@@ -4,7 +4,7 @@ use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
-use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::messages::metadata::MetadataRequest;
 use raftsman_types::{TopicId, Uuid};
@@ -32,7 +32,7 @@ async fn a_replaced_leader_responds_to_a_lookup_and_then_closes_the_connection()
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     let state = sole.broker.state.clone();
-    tokio::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(false)));
+    tokio::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(true)));
     let old = Instant::now() - OLD_CONNECTION;
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", old).await);
     state.replicas.on_deposed();
@@ -43,22 +43,24 @@ async fn a_replaced_leader_responds_to_a_lookup_and_then_closes_the_connection()
 }
 
 #[tokio::test]
-async fn the_last_running_broker_keeps_its_clients() {
+async fn a_broker_keeps_its_clients_if_no_other_has_a_controller() {
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     sole.broker.state.replicas.on_deposed();
     let (sender, mut probes) = tokio::sync::mpsc::unbounded_channel();
-    tokio::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| std::future::ready(sender.send(id).is_ok())));
+    tokio::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| std::future::ready(sender.send(id).is_err())));
     probes.recv().await.unwrap();
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() - OLD_CONNECTION).await);
 }
 
 #[tokio::test]
 async fn a_waiting_request_is_given_up() {
-    let sole = SoleBroker::new(&[]);
-    let request = CreateTopicsRequest { timeout_ms: 60_000, ..Default::default() };
+    let mut sole = SoleBroker::new(&[]);
+    sole.add_silent_follower();
+    let topic = DeleteRecordsTopic { name: "orders".into(), partitions: vec![DeleteRecordsPartition::default()] };
+    let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 60_000 };
     let isolate = async { sole.broker.state.redirect.set(Some(Leadership::Lost)) };
-    let (reply, ()) = tokio::join!(biased; sole.broker.request(&request, 7), isolate);
+    let (reply, ()) = tokio::join!(biased; sole.broker.request(&request, 2), isolate);
     assert!(reply.is_err());
 }
 

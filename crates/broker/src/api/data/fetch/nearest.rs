@@ -16,7 +16,8 @@ pub(super) fn nearest(
 ) -> Option<BrokerId> {
     let config = &ctx.state.config;
     let at = resolved.at;
-    if rack.is_empty() || !config.reads_from_nearest {
+    // During a quorum outage, the follower would send the consumer back.
+    if rack.is_empty() || !config.reads_from_nearest || !ctx.state.replicas.is_in_contact() {
         return None;
     }
     if config.rack.as_deref() == Some(rack) {

@@ -142,6 +142,7 @@ fn coordinator() -> SoleBroker {
 fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage)) {
     let mut image = (*broker.state.metadata.load()).clone();
     change(&mut image);
+    image.version += 1;
     broker.state.metadata.publish(Arc::new(image));
 }
 
