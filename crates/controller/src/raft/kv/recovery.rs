@@ -63,16 +63,15 @@ fn rewrite(path: &Path) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(path)?;
     // One sync at the end is much faster than one for each chunk.
     set_synchronous(&file, false)?;
-    let length = file.metadata()?.len();
     let mut buffer = vec![0; CHUNK_BYTES];
-    for start in (0..length).step_by(CHUNK_BYTES) {
-        let end = length.min(start + CHUNK_BYTES as u64);
-        let chunk = &mut buffer[..(end - start) as usize];
-        read_media(path, |_| file.read_exact_at(chunk, start))?;
+    let mut start = 0;
+    while let length @ 1.. = read_media(path, |_| file.read_at(&mut buffer, start))? {
+        let (chunk, end) = (&buffer[..length], start + length as u64);
         // Filling a hole would need disk space. A failed write can leave cached data over a hole, though.
         if !is_hole(&file, start, end) || chunk.iter().any(|byte| *byte != 0) {
             file.write_all_at(chunk, start)?;
         }
+        start = end;
     }
     file.sync_data()
 }
