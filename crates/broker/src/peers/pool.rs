@@ -149,14 +149,13 @@ impl Peers {
         }
     }
 
-    /// Whether a broker has a controller, or may be beyond a network partition. A broker whose address fails immediately
+    /// Whether a broker has a controller, or may be beyond a network partition. A broker that refuses connections
     /// is probably stopped. Each of two attempts takes up to `timeout`.
     pub(crate) async fn may_have_controller(&self, broker: BrokerId, timeout: Duration) -> bool {
         match tokio::time::timeout(timeout, self.ask_with_retries(broker, &DescribeClusterRequest::default(), 2)).await
         {
-            Ok(described) => described.is_ok_and(|cluster| !cluster.is_stale),
-            // Only a new connection shows that the host is gone.
-            Err(_) => tokio::time::timeout(timeout, self.open(broker)).await.is_err(),
+            Ok(Ok(cluster)) => !cluster.is_stale,
+            _ => self.is_silent(broker, timeout).await,
         }
     }
 
