@@ -231,12 +231,12 @@ fn decode_unreplicated(bytes: &[u8], offset: Offset) -> Result<UnreplicatedTrans
     UnreplicatedTransactions::restore(entries, offset).ok_or("it has transactions that cannot be below its offset")
 }
 
-/// Returns the entries of a producer snapshot, without its time entries.
+/// Returns the entries of a producer snapshot as Kafka reads them, including the time entries.
 ///
 /// # Errors
 /// The reason why the file is invalid.
 pub fn snapshot_entries(bytes: &[u8]) -> Result<Vec<SnapshotEntry>, &'static str> {
-    Ok(parts(bytes)?.0.iter().map(SnapshotEntry::decode).filter(|entry| entry.time().is_none()).collect())
+    Ok(parts(bytes)?.0.iter().map(SnapshotEntry::decode).collect())
 }
 
 /// Validates a snapshot and splits it into its entries and its trailer.
@@ -354,7 +354,7 @@ mod tests {
         let ours = snapshot_of(9, 4, 5);
         let kafkas = without_trailer(&ours).expect("ours");
         assert_eq!(kafkas.len(), HEADER_BYTES + ENTRY_BYTES);
-        assert_eq!(snapshot_entries(&ours), snapshot_entries(&kafkas));
+        assert_eq!(snapshot_entries(&ours).expect("whole")[1..], snapshot_entries(&kafkas).expect("whole"));
         assert_eq!((load(ours.clone()).written_at, load(kafkas).written_at), (WRITTEN_AT, 77));
         let snapshot = decode_snapshot(ours.clone(), 10).expect("whole");
         let unaware = ProducerState::of(snapshot.entries().map(|it| (it.producer_id, it.to_producer(10))));
@@ -372,6 +372,7 @@ mod tests {
             let producers =
                 (0..10_100).map(|id| (ProducerId(id), entry(id * interval_ms, if id == 0 { 3 } else { -1 })));
             let bytes = encode_snapshot(&ProducerState::of(producers), 10, TransactionSeal::default());
+            let bytes = without_trailer(&bytes).expect("ours");
             let ids = Vec::from_iter(snapshot_entries(&bytes).expect("whole").iter().map(|it| it.producer_id.0));
             assert_eq!((ids.len(), ids.first(), ids.last()), (expected, Some(&0), Some(&10_099)));
         }
