@@ -189,9 +189,8 @@ impl ShareHistory {
     /// Describes a partition that a group has not finished, if there is one.
     pub fn unsettled(&self, observer: &Observer) -> Option<String> {
         self.partitions(observer).into_iter().find_map(|(group, at)| {
-            let (start, end) =
-                (observer.share_states.start(observer.newest_image()?, group, at), observer.truth.partition(at).end());
-            (start.unwrap_or(0) < end).then(|| format!("share group {group} has finished {start:?} of {end} in {at}"))
+            let (start, end) = (stored_start(observer, group, at), observer.truth.partition(at).end());
+            (start < end).then(|| format!("share group {group} has finished {start} of {end} in {at}"))
         })
     }
 
@@ -204,11 +203,12 @@ impl ShareHistory {
         partitions.collect()
     }
 
-    /// Checks that every record was accepted, rejected, or delivered as often as the limit allows.
+    /// Checks that every record below a group's start offset was accepted, rejected, or delivered as often as the limit
+    /// allows. Those are all records, unless a partition without any eligible replica has ended the run early.
     pub fn judge(&self, observer: &Observer) -> Checked {
         for (group, at) in self.partitions(observer) {
             let fates = self.records.get(&(group.clone(), at));
-            for offset in observer.truth.partition(at).values.keys() {
+            for (offset, _) in observer.truth.partition(at).values.range(..stored_start(observer, group, at)) {
                 let status = fates.and_then(|fates| fates.get(offset)).cloned().unwrap_or_default();
                 if !status.is_decided && status.deliveries < MAX_DELIVERIES {
                     let what = format!("{offset} of {at} for {group}: {status:?}");
@@ -218,6 +218,10 @@ impl ShareHistory {
         }
         Ok(())
     }
+}
+
+fn stored_start(observer: &Observer, group: &Str, at: TopicIdPartition) -> Offset {
+    observer.newest_image().and_then(|image| observer.share_states.start(image, group, at)).unwrap_or(0)
 }
 
 fn delivered_again(by: &ShareLeader, offset: Offset, status: &RecordStatus) -> Violation {
