@@ -269,6 +269,7 @@ impl SteppedReplicas {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
         self.manager.replace_diverged();
+        self.manager.create_pending();
     }
 
     /// Whether there is work for which the housekeeping thread would wake immediately.
