@@ -5,9 +5,8 @@
 //! A component names a constant, such as [`node::LOG_RETENTION_MS`] or [`topic::DURABILITY`], and
 //! gets a value of that setting's type. Only names that users send are looked up as text.
 //!
-//! To add a setting, add its row to the table, generate `docs/configuration.md`, and read the
-//! constant where it is needed: with [`Setting::value_in`] from the node's static settings, or with
-//! the getters of the metadata image.
+//! A setting's row also says how it is copied, restored and guarded, so other crates need no list
+//! of names for that. `CONTRIBUTING.md` has the steps to add a setting.
 //!
 //! Reading order: `table` (a row for each setting), `row` (the columns, and [`Setting`]), `value`
 //! (the types), [`listener`], then the checks for each kind of resource, such as [`TopicConfig`].
@@ -30,7 +29,8 @@ pub use group_settings::GroupSettings;
 pub use metrics_subscription::{ClientTrait, MetricsSubscription};
 pub use protection::MissingProtection;
 pub use row::{
-    ConfigKey, ConfigKind, ConfigUpdate, InvalidConfig, OfGroup, OfNode, OfSubscription, OfTopic, Setting, Synonym,
+    ConfigKey, ConfigKind, ConfigUpdate, Copied, Danger, Guard, Handling, InvalidConfig, OfGroup, OfNode,
+    OfSubscription, OfTopic, Origin, Restored, Setting, Synonym,
 };
 pub use schema_validation::SchemaValidation;
 pub use table::{ConfigGroup, client_metrics, group, node, topic};

@@ -51,14 +51,6 @@ impl SchemaValidation {
         })
     }
 
-    /// Whether a topic setting is one of validation. Apache Kafka has none of them.
-    pub fn has_setting(name: &str) -> bool {
-        let strategies = KEY_STRATEGY.into_iter().chain(VALUE_STRATEGY).map(Setting::name);
-        let extensions = [topic::SCHEMA_VALIDATION_PAYLOAD, topic::SCHEMA_VALIDATION_FORMATS];
-        let switches = KEYS.into_iter().chain(VALUES).chain(extensions).map(Setting::name);
-        switches.chain(strategies).any(|known| known == name)
-    }
-
     /// # Errors
     /// Two of a topic's settings contradict each other.
     pub fn check_together(settings: &Settings) -> Result<(), InvalidConfig> {
@@ -122,7 +114,7 @@ mod tests {
         ] {
             let settings = settings(text);
             for (name, value) in &settings {
-                assert!(TopicConfig::validate(name, value).is_ok() && SchemaValidation::has_setting(name), "{name}");
+                assert!(TopicConfig::validate(name, value).is_ok(), "{name}");
             }
             assert_eq!(SchemaValidation::check_together(&settings), Ok(()), "{text}");
             assert_eq!(SchemaValidation::of(&settings), expected, "{text}");

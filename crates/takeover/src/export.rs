@@ -9,7 +9,7 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
-use raftsman_settings::{SchemaValidation, TopicConfig, group, node, topic};
+use raftsman_settings::{ConfigKey, GroupSettings, Origin, TopicConfig, group, node, topic};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
@@ -231,7 +231,7 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
                 findings.losses.push(format!("the setting {key}={value} of {name} is left out: Kafka {effect}"));
                 continue;
             }
-            if !is_known || is_own(key) {
+            if !is_known || is_own(resource.resource_type, key) {
                 left_out.insert(key.clone());
                 continue;
             }
@@ -260,11 +260,13 @@ fn effect_on_queues(key: &str) -> Option<&'static str> {
 }
 
 /// Whether Apache Kafka lacks a dynamic setting. It rejects changes to a topic that has such a setting.
-fn is_own(key: &str) -> bool {
-    [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key)
-        || [group::SHARE_RETRY_BACKOFF_MAX_MS.name(), group::SHARE_PARTITION_MAX_WAITING_RECORDS.name()].contains(&key)
-        || key.starts_with("balancer.")
-        || SchemaValidation::has_setting(key)
+fn is_own(resource_type: ConfigResourceType, name: &str) -> bool {
+    let key = match resource_type {
+        ConfigResourceType::Topic => TopicConfig::key(name),
+        ConfigResourceType::Group => GroupSettings::key(name),
+        _ => ConfigKey::of_node_or_listener(name),
+    };
+    key.is_some_and(|key| key.origin == Origin::Raftsman)
 }
 
 fn access_records(image: &MetadataImage) -> impl Iterator<Item = KafkaRecord> {

@@ -7,21 +7,10 @@ use raftsman_metadata::{
     ConfigResource, MetadataImage, RemoteLog, RemoteLogUse, RestoredPartition, RestoredTopic, StaticSettings,
     TopicImage, TopicSource,
 };
-use raftsman_settings::{ConfigKey, InvalidConfig, TopicConfig, topic};
+use raftsman_settings::{ConfigKey, InvalidConfig, Restored, TopicConfig, topic};
 use raftsman_tiering::is_incomplete;
 use raftsman_types::{CollectMap, TopicId, TopicIdPartition, Uuid};
 use ring::digest::{SHA256, digest};
-
-/// The settings that decide which records stay. A topic keeps their values even if it had them from
-/// the old cluster's defaults.
-const KEPT: [&ConfigKey; 6] = [
-    topic::CLEANUP_POLICY.key(),
-    topic::RETENTION_MS.key(),
-    topic::RETENTION_BYTES.key(),
-    topic::DELETE_RETENTION_MS.key(),
-    topic::MIN_COMPACTION_LAG_MS.key(),
-    topic::MIN_INSYNC_REPLICAS.key(),
-];
 
 pub(super) struct Plan {
     pub name: String,
@@ -110,20 +99,24 @@ fn settings(
     (old_defaults, new_defaults): (&StaticSettings, &StaticSettings),
 ) -> Result<BTreeMap<String, String>, InvalidConfig> {
     let own = image.configs.get(&ConfigResource::topic(old.name.clone())).cloned().unwrap_or_default();
-    let mut configs = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
-    // These name brokers of the old cluster.
-    configs.remove(topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name());
-    configs.remove(topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name());
     let before = image.topic_config(&old.name, None, old_defaults)?;
     let by_default = MetadataImage::default().topic_config(&old.name, None, new_defaults)?;
-    for ((key, before), by_default) in KEPT.iter().zip(kept_values(&before)).zip(kept_values(&by_default)) {
-        if before != by_default {
-            configs.entry(key.name.to_owned()).or_insert(before);
+    let mut configs = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
+    for key in TopicConfig::KEYS {
+        match key.handling.restored {
+            Restored::IfSet => {}
+            Restored::IfTiered if before.remote_storage_enable => {}
+            Restored::IfTiered | Restored::Never => drop(configs.remove(key.name)),
+            Restored::Effective => {
+                let value = effective_value(image, &old.name, key, old_defaults);
+                if value != effective_value(&MetadataImage::default(), &old.name, key, new_defaults) {
+                    configs.entry(key.name.to_owned()).or_insert(value);
+                }
+            }
         }
     }
     if !before.remote_storage_enable {
         // A topic that was not tiered goes on keeping all new records on the disks.
-        configs.retain(|key, _| !key.starts_with("remote.") && !key.starts_with("local.retention."));
         let limits = [
             (topic::LOCAL_RETENTION_MS, by_default.local_retention_ms),
             (topic::LOCAL_RETENTION_BYTES, by_default.local_retention_bytes),
@@ -134,18 +127,9 @@ fn settings(
     Ok(configs)
 }
 
-/// In the order of [`KEPT`].
-fn kept_values(config: &TopicConfig) -> [String; 6] {
-    let words = [("compact", config.cleanup_policy.compact), ("delete", config.cleanup_policy.delete)];
-    let policy = Vec::from_iter(words.into_iter().filter_map(|(word, has_it)| has_it.then_some(word))).join(",");
-    [
-        policy,
-        config.retention_ms.to_string(),
-        config.retention_bytes.to_string(),
-        config.delete_retention_ms.to_string(),
-        config.min_compaction_lag_ms.to_string(),
-        config.min_insync_replicas.to_string(),
-    ]
+fn effective_value(image: &MetadataImage, topic: &str, key: &ConfigKey, defaults: &StaticSettings) -> String {
+    let layers = image.topic_setting_layers(topic, key, None, defaults);
+    layers.first().map(|layer| key.kind.canonical(&layer.topic_value())).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -165,6 +149,9 @@ mod tests {
             ("", "", "", "", "remote.storage.enable=true"),
             ("", "log.retention.hours=-1", "", "", "remote.storage.enable=true retention.ms=-1"),
             ("retention.ms=5", "", "", "retention.ms=9", "remote.storage.enable=true retention.ms=9"),
+            ("", "log.cleaner.max.compaction.lag.ms=7", "", "", "max.compaction.lag.ms=7 remote.storage.enable=true"),
+            ("", "message.max.bytes=07", "", "", "max.message.bytes=7 remote.storage.enable=true"),
+            ("", "log.retention.hours=1", "log.retention.minutes=60", "", "remote.storage.enable=true"),
             ("", "log.cleanup.policy=compact", "", "", "cleanup.policy=compact"),
             ("", "", "log.cleanup.policy=compact", "", "cleanup.policy=delete remote.storage.enable=true"),
             ("local.retention.ms=1 leader.replication.throttled.replicas=*", "", "", "", "remote.storage.enable=true"),

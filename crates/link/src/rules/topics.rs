@@ -5,7 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{SourceConfig, SourceTopic};
 use raftsman_protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use raftsman_protocol::messages::describe_links::LinkNote;
-use raftsman_settings::{TopicConfig, retention, topic};
+use raftsman_settings::{Copied, TopicConfig, retention, topic};
 use raftsman_types::is_internal_topic;
 
 use super::note;
@@ -19,19 +19,6 @@ const REPARTITION_SUFFIXES: [&str; 3] =
 
 /// The `config_source` that DescribeConfigs reports for a topic-level override.
 const DYNAMIC_TOPIC_CONFIG: i8 = 1;
-
-/// The settings that are copied even if the source topic inherits them, because the two clusters' defaults may differ.
-/// The fallback values retain all records, and apply if the source reports no usable value.
-const EFFECTIVE_SETTINGS: [(&str, Option<&str>); 8] = [
-    (topic::CLEANUP_POLICY.name(), Some("delete")),
-    (topic::RETENTION_MS.name(), Some("-1")),
-    (topic::RETENTION_BYTES.name(), Some("-1")),
-    (topic::DELETE_RETENTION_MS.name(), None),
-    (topic::MIN_COMPACTION_LAG_MS.name(), None),
-    (topic::MAX_COMPACTION_LAG_MS.name(), None),
-    (topic::MAX_MESSAGE_BYTES.name(), None),
-    (topic::MESSAGE_TIMESTAMP_TYPE.name(), None),
-];
 
 pub struct Selection {
     topics: Option<NamePattern>,
@@ -87,8 +74,9 @@ pub fn copied_settings(
 ) -> Vec<SourceConfig> {
     let (mut copied, mut skipped) = (Vec::<SourceConfig>::new(), Vec::new());
     for entry in source {
-        let is_relevant =
-            entry.config_source == DYNAMIC_TOPIC_CONFIG || EFFECTIVE_SETTINGS.iter().any(|(key, _)| entry.name == *key);
+        let rule = TopicConfig::key(&entry.name).map(|key| key.handling.copied);
+        let is_relevant = entry.config_source == DYNAMIC_TOPIC_CONFIG
+            || matches!(rule, Some(Copied::Effective | Copied::EffectiveOr(_)));
         let Some(value) = entry.value.as_deref().filter(|_| is_relevant) else { continue };
         let value = retention::normalized(&entry.name, value);
         if Mirror::follows_setting(&entry.name) && TopicConfig::validate(&entry.name, value).is_ok() {
@@ -101,9 +89,12 @@ pub fn copied_settings(
     if !copied.iter().any(|it| it.key == topic::CLEANUP_POLICY.name()) {
         copied.retain(|it| !it.key.starts_with("retention."));
     }
-    for (key, fallback) in EFFECTIVE_SETTINGS {
-        let missing = fallback.filter(|_| !copied.iter().any(|it| it.key == key));
-        copied.extend(missing.map(|value| SourceConfig { key: key.into(), value: value.into() }));
+    for key in TopicConfig::KEYS {
+        if let Copied::EffectiveOr(fallback) = key.handling.copied
+            && !copied.iter().any(|it| it.key == key.name)
+        {
+            copied.push(SourceConfig { key: key.name.into(), value: fallback.into() });
+        }
     }
     if !skipped.is_empty() {
         notes.push(note(NoteKind::Setting, name, &format!("Not copied: {}", skipped.join(", "))));
@@ -166,7 +157,7 @@ mod tests {
             copy(&source[..]),
             ["cleanup.policy=compact", "retention.ms=5", "compression.type=lz4", "retention.bytes=-1"]
         );
-        assert_eq!(copy(&source[1..2]), ["cleanup.policy=delete", "retention.ms=-1", "retention.bytes=-1"]);
+        assert_eq!(copy(&source[1..2]), ["cleanup.policy=delete", "retention.bytes=-1", "retention.ms=-1"]);
         assert_eq!(notes, [note(NoteKind::Setting, "t", "Not copied: min.insync.replicas=3, vendor.option=x")]);
     }
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use raftsman_settings::topic;
+use raftsman_settings::{Copied, TopicConfig};
 use raftsman_types::{Offset, Principal, TopicId, Uuid, WallTime};
 
 use crate::{CopyFailure, LinkState, MetadataImage, TopicImage};
@@ -212,15 +212,7 @@ impl Mirror {
 
     /// Whether the link copies this topic setting. Settings that concern this cluster's brokers and disks stay local.
     pub fn follows_setting(key: &str) -> bool {
-        let local = [
-            topic::MIN_INSYNC_REPLICAS.name(),
-            topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(),
-            topic::DURABILITY.name(),
-            topic::PREALLOCATE.name(),
-            topic::FILE_DELETE_DELAY_MS.name(),
-        ];
-        let prefixes = ["remote.", "local.", "flush.", "leader.replication.", "follower.replication."];
-        !local.contains(&key) && !prefixes.iter().any(|prefix| key.starts_with(prefix))
+        TopicConfig::key(key).is_none_or(|key| key.handling.copied != Copied::Never)
     }
 
     /// The error message for a client that tries to write to this read-only mirror topic.

@@ -1,3 +1,4 @@
+use super::handling::{Handling, Origin};
 use super::kind::{ConfigKind, InvalidConfig};
 
 /// A row of the table, for code that handles settings by the names that users send.
@@ -13,6 +14,8 @@ pub struct ConfigKey {
     pub has_effect: bool,
     /// Whether DescribeConfigs lists the setting even if it is not set.
     pub is_listed: bool,
+    pub origin: Origin,
+    pub handling: Handling,
     /// The broker settings that a topic setting falls back to, in order of precedence. The last one
     /// has the default.
     pub synonyms: &'static [Synonym],

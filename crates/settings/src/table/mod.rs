@@ -4,13 +4,18 @@
 //!
 //! The columns are: the constant and its type, the name, the allowed values, the default (`none` if
 //! it is null in Kafka), when a new value takes effect, `Live` if this version acts on the setting
-//! or `Idle` if not, the broker settings that it falls back to, and the documentation.
+//! or `Idle` if not, the [`Origin`], the broker settings that it falls back to, the [`Handling`] in
+//! brackets, and the documentation. A topic or group setting without its handling does not compile.
 //!
 //! `WhereSet` marks settings that Kafka's brokers do not list: those for tests, those of older
 //! versions, and our own. DescribeConfigs returns them only if they are set or requested by name,
 //! so that tools that compare brokers with Kafka's find no unknown settings.
 
-use crate::row::{ConfigKey, ConfigKind, ConfigUpdate, OfGroup, OfNode, OfSubscription, OfTopic, Setting, Synonym};
+use crate::row::Danger::{AnyChange, Becomes, LaterStart, Lower, LowerLimit};
+use crate::row::{
+    ConfigKey, ConfigKind, ConfigUpdate, Copied, Guard, Handling, OfGroup, OfNode, OfSubscription, OfTopic, Origin,
+    Restored, Setting, Synonym,
+};
 use crate::value::{CleanupPolicy, CordonedLogDirs, Durability, List, ShareBegin, ThrottledReplicas, TimestampType};
 
 /// Declares a constant for each row, and `KEYS` with all rows.
@@ -23,9 +28,16 @@ macro_rules! settings {
     (@listed WhereSet) => { false };
     (@synonyms) => { &[] };
     (@synonyms $synonyms:expr) => { $synonyms };
+    (@handling OfTopic $copied:expr, $restored:expr, $guard:expr) => {
+        Handling { copied: $copied, restored: $restored, guard: $guard }
+    };
+    (@handling OfGroup $guard:expr) => { Handling { guard: $guard, ..Handling::NONE } };
+    (@handling OfNode) => { Handling::NONE };
+    (@handling OfSubscription) => { Handling::NONE };
     ($scope:ident: $(
         $constant:ident: $type:ty = $name:literal, $kind:expr, $default:tt, $update:ident,
-        $effect:ident $($listed:ident)? $(, $synonyms:expr)?;
+        $effect:ident $($listed:ident)?, $origin:ident $(, $synonyms:expr)?;
+        $([$($handling:expr),+])?
         $documentation:literal
     )*) => {
         $(
@@ -37,6 +49,8 @@ macro_rules! settings {
                 update: ConfigUpdate::$update,
                 has_effect: settings!(@effect $effect),
                 is_listed: settings!(@listed $($listed)?),
+                origin: Origin::$origin,
+                handling: settings!(@handling $scope $($($handling),+)?),
                 synonyms: settings!(@synonyms $($synonyms)?),
                 documentation: $documentation,
             });
@@ -60,6 +74,8 @@ pub struct ConfigGroup {
     pub title: &'static str,
     pub keys: &'static [ConfigKey],
 }
+
+const DROPS_JOBS: &str = "failed jobs are no longer saved";
 
 const BOOLEAN: ConfigKind = ConfigKind::Boolean;
 const SHORT: ConfigKind = short(i16::MIN as i64);

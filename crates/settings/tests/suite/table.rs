@@ -1,7 +1,8 @@
 //! The rows of the table and the checks of their values.
 
 use raftsman_settings::{
-    BrokerConfigScope, ConfigKey, ConfigUpdate, Durability, DynamicBrokerConfig, TopicConfig, node, topic,
+    BrokerConfigScope, ConfigKey, ConfigUpdate, Copied, Danger, Durability, DynamicBrokerConfig, GroupSettings, Guard,
+    Restored, TopicConfig, node, topic,
 };
 
 #[test]
@@ -200,5 +201,24 @@ fn remote_copy_lags_have_dynamic_broker_defaults() {
         assert_eq!(TopicConfig::defaulted_by(&of_brokers).map(|key| key.name), Some(name));
         let is_allowed = |value| DynamicBrokerConfig::validate(&of_brokers, value, BrokerConfigScope::Cluster).is_ok();
         assert_eq!([is_allowed("-1"), is_allowed("-2")], [true, false]);
+    }
+}
+
+#[test]
+fn the_columns_of_a_row_agree() {
+    for key in TopicConfig::KEYS.iter().chain(GroupSettings::KEYS) {
+        let (name, handling) = (key.name, key.handling);
+        if matches!(handling.copied, Copied::Effective | Copied::EffectiveOr(_)) {
+            assert_eq!(handling.restored, Restored::Effective, "{name}: a restore keeps what a link keeps");
+        }
+        if let Copied::EffectiveOr(value) = handling.copied {
+            assert_eq!(key.validate(value), Ok(()));
+        }
+        if let Guard::Records(Danger::Becomes(value), _) | Guard::Jobs(Danger::Becomes(value), _) = handling.guard {
+            assert_eq!(key.validate(value), Ok(()));
+        }
+        for synonym in key.synonyms {
+            assert_eq!(ConfigKey::of_node(synonym.name).map(|it| it.origin), Some(key.origin), "{name}");
+        }
     }
 }

@@ -291,3 +291,16 @@ fn topic_defaults_keep_their_effect_under_kafka() {
         assert_eq!(Vec::from_iter(settings.map(|(key, value)| format!("{key}={value}"))), [expected], "{stored}");
     }
 }
+
+#[test]
+fn a_rollback_leaves_out_and_reports_each_broker_setting_that_kafka_lacks() {
+    for name in ["groups.max.bytes", "log.scrub.interval.ms", "topic.max.partitions", "broker.demotion.threshold.ms"] {
+        let (mut image, _) = imported(&kafka([]));
+        let before = exported(&image, false).1;
+        let (resource, value) = (ConfigResource::cluster(), Some("5".into()));
+        image.replay_record(&MetadataRecord::SetConfig { resource, key: name.into(), value });
+        let (export, after) = exported(&image, false);
+        assert_one(&export.findings.losses, name);
+        assert_eq!(after.configs, before.configs);
+    }
+}
