@@ -26,6 +26,7 @@ mod listener_security;
 mod liveness;
 mod log_rate;
 mod metrics;
+pub mod overload;
 pub mod panics;
 mod platform;
 mod provisional;

@@ -15,6 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
 
 use crate::Timer;
+use crate::overload::extend;
 use crate::tick::next_tick;
 
 /// How often a node that is only receiving sends a [`RECEIPT`] to show that it is alive. The interval is longer than
@@ -135,8 +136,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             self.read_waiting_bytes(cx)?;
             let now = Instant::now();
             let ping_at = self.keep_alive.ping_at(self.last_read);
+            let extended = self.last_read + extend(self.keep_alive.silence_limit);
             if now < ping_at {
                 self.timer = Timer::at(ping_at);
+            } else if self.awaits_response && now < extended {
+                self.timer = Timer::at(extended);
             } else if std::mem::replace(&mut self.awaits_response, true) {
                 let silence = format!("it has sent nothing for {:?}", self.keep_alive.silence_limit);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, silence)));

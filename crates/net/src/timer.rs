@@ -17,6 +17,7 @@ use tokio::runtime::{Handle, Id};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, Sleep, sleep_until};
 
+use crate::overload::record_lateness;
 use crate::platform::{create_timer, set_timer};
 use crate::runtime::boxed;
 
@@ -37,6 +38,8 @@ enum State {
 impl Timer {
     /// Must be called within a runtime.
     pub fn at(deadline: Instant) -> Timer {
+        // A deadline in the past must not count as lateness.
+        let deadline = deadline.max(Instant::now());
         let Some(queue) = Queue::current() else { return Timer(State::Fallback(Box::pin(sleep_until(deadline)))) };
         let (sender, receiver) = oneshot::channel();
         let key = queue.change(|waiting| {
@@ -58,7 +61,10 @@ impl Future for Timer {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         match &mut self.0 {
             State::Queued(_, _, fired) => ready!(Pin::new(fired).poll(cx)).unwrap_or_default(),
-            State::Fallback(sleep) => ready!(sleep.as_mut().poll(cx)),
+            State::Fallback(sleep) => {
+                ready!(sleep.as_mut().poll(cx));
+                record_lateness(sleep.deadline().elapsed());
+            }
             State::Elapsed => {}
         }
         self.0 = State::Elapsed;
@@ -121,11 +127,14 @@ impl Queue {
     async fn fire_timers(self: Arc<Queue>) {
         while let Ok(mut readiness) = self.kernel_timer.readable().await {
             readiness.clear_ready();
-            drop(self.change(|waiting| {
+            let fired = self.change(|waiting| {
                 waiting.armed = None;
                 let later = waiting.timers.split_off(&(Instant::now(), u64::MAX));
                 std::mem::replace(&mut waiting.timers, later)
-            }));
+            });
+            if let Some((deadline, _)) = fired.keys().next() {
+                record_lateness(deadline.elapsed());
+            }
         }
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use raftsman_metadata::{BrokerCondition, Generations, LogReport, MetadataImage};
 use raftsman_net::Timer;
+use raftsman_net::overload::extend;
 use raftsman_net::tick::next_tick;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
@@ -20,7 +21,7 @@ use super::{BrokerStatus, ControllerClient, MetadataCache, Registration};
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
 /// The maximum number of heartbeats without a response before a stream is considered stuck.
-const MAX_PENDING: usize = 32;
+const MAX_PENDING: usize = 64;
 /// The shortened heartbeat interval after a metadata change and during a controlled shutdown. It speeds up controlled
 /// shutdowns, which wait for the other brokers to report the new metadata version.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
@@ -242,7 +243,7 @@ impl Session {
         }
         let mut rpc = Rpc::new(channel);
         let opening = rpc.broker_session(ReceiverStream::new(outgoing));
-        let replies = match tokio::time::timeout(self.session_timeout, opening).await {
+        let replies = match tokio::time::timeout(extend(self.session_timeout), opening).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return StreamEnd::Broken(classify(address, &status)),
             Err(_) => return StreamEnd::Broken(AttemptError::Unknown(format!("{address}: the request timed out"))),
@@ -304,7 +305,7 @@ impl Session {
                 Ok(()) = offline.changed() => {}
                 Ok(()) = wants_shutdown.changed() => {}
             }
-            if last_reply.elapsed() > self.session_timeout {
+            if last_reply.elapsed() > extend(self.session_timeout) {
                 return broken(address, "heartbeats get no response");
             }
             if let Err(end) = self.send_heartbeat(&mut stream, address, scheduling_delay) {

@@ -27,6 +27,7 @@ pub use self::tokens::TokenSource;
 use crate::handshake_threads::HandshakeThreads;
 use crate::liveness::{KeepAlive, Liveness};
 use crate::log_rate::log_failed_dial;
+use crate::overload::extend;
 use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
@@ -121,7 +122,7 @@ pub fn connector(
                 let establishing = HANDSHAKES.run(async move { security.establish(stream, &host, port).await });
                 let late =
                     |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake or SASL authentication timed out");
-                stream = timeout(AUTHENTICATION_TIMEOUT, establishing).await.map_err(late)??;
+                stream = timeout(extend(AUTHENTICATION_TIMEOUT), establishing).await.map_err(late)??;
             }
             Ok(TokioIo::new(Liveness::new(stream, keep_alive)))
         })

@@ -21,6 +21,8 @@ pub(crate) const TICK: Duration = Duration::from_millis(100);
 const REMOVAL_TIME: Duration = Duration::from_millis(25);
 /// How long a retention check is postponed while deletion is suspended, for example without controller contact.
 const RETENTION_RETRY: Duration = Duration::from_secs(1);
+/// If every response of the controller is late, each one is followed by another loss of contact.
+const CONTACT_WARNING_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
@@ -33,6 +35,7 @@ pub(crate) struct Housekeeping {
     /// The value of `Contact::last_response` when a loss of controller contact was last logged, so that each loss is
     /// logged once. Initially the startup time.
     reported_response: MonotonicTime,
+    next_contact_warning: MonotonicTime,
 }
 
 impl Housekeeping {
@@ -45,6 +48,7 @@ impl Housekeeping {
             copy_at: next_copy(core),
             removal_at: None,
             reported_response: core.contact.last_response(),
+            next_contact_warning: MonotonicTime::default(),
         }
     }
 
@@ -146,13 +150,17 @@ impl Housekeeping {
         }
     }
 
-    /// Logs a warning if controller contact is lost, once per loss.
+    /// Logs a warning if controller contact is lost, at most once per loss.
     fn report_lost_contact(&mut self, core: &Core) {
         let now = core.now();
         let last_response = core.contact.last_response();
         if last_response == self.reported_response || core.contact.is_live(now) || core.contact.is_listening(now) {
             return;
         }
+        if now < self.next_contact_warning {
+            return;
+        }
+        self.next_contact_warning = now + CONTACT_WARNING_INTERVAL;
         self.reported_response = last_response;
         let cause = match core.contact.is_behind() {
             true => "applying new metadata takes longer than the session timeout",

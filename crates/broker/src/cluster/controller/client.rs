@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use parking_lot::Mutex;
 use raftsman_metadata::Suspensions;
 use raftsman_net::Security;
+use raftsman_net::overload::extend;
 use raftsman_net::runtime::boxed;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
@@ -118,7 +119,7 @@ impl ControllerClient {
     /// # Errors
     /// [`ControllerError`] if no active controller responded within five seconds.
     pub async fn register(&self, request: RegisterBrokerRequest) -> Result<RegisterBrokerReply, ControllerError> {
-        self.call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| {
+        self.call(extend(REQUEST_TIMEOUT), Repeat::Idempotent, move |mut rpc| {
             let request = request.clone();
             async move { rpc.register_broker(request).await }
         })

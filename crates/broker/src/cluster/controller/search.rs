@@ -3,6 +3,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_net::overload::extend;
 use raftsman_net::{Security, root_cause};
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use tokio::sync::watch;
@@ -97,7 +98,7 @@ impl Controllers {
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
-                tokio::time::sleep(search.backoff.min(spare.max(MIN_BACKOFF))).await;
+                tokio::time::sleep(extend(search.backoff).min(spare.max(MIN_BACKOFF))).await;
             }
             search.round_started = Some(Instant::now());
             search.hints = 0;
@@ -140,7 +141,7 @@ impl Controllers {
         let mut active = self.active.subscribe();
         // `wait_for` cannot fail, because `self` owns the channel's sender.
         while active.wait_for(is_other).await.is_ok() {
-            tokio::time::sleep(OUTDATED_AFTER).await;
+            tokio::time::sleep(extend(OUTDATED_AFTER)).await;
             if is_other(&active.borrow()) {
                 return;
             }
@@ -159,7 +160,7 @@ impl Controllers {
         loop {
             // `wait_for` cannot fail, because `self` owns the channel's sender.
             let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
-            tokio::time::sleep(OUTDATED_AFTER).await;
+            tokio::time::sleep(extend(OUTDATED_AFTER)).await;
             if received() < wanted && self.active.borrow().as_deref().is_some_and(|active| active != address) {
                 self.channels.remove(Purpose::Watch, address);
                 return;

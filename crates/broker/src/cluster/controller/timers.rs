@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftsman_net::overload::extend;
 use raftsman_types::Backoff;
 
 pub(super) const MIN_BACKOFF: Duration = Duration::from_millis(30);
@@ -24,12 +25,12 @@ impl Timers {
 
     /// How long a search waits for a new connection before it also tries the other controllers.
     pub(super) fn connect_wait(self) -> Duration {
-        self.silence_limit() / 4
+        extend(self.silence_limit() / 4)
     }
 
     /// How long an idempotent request waits for one controller's response before it is retried on the next controller.
     pub(crate) fn attempt_timeout(self) -> Duration {
-        2 * self.silence_limit()
+        extend(2 * self.silence_limit())
     }
 
     /// Returns the next backoff, given the `previous` one (zero for the first retry). Random jitter shortens the

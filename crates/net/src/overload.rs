@@ -1,0 +1,100 @@
+//! Extends the timeouts of a process that is short of CPU.
+//!
+//! Such a process cannot tell a late peer from its own lateness. If it gave up on the peer, the reconnects and elections
+//! would cost more CPU, and cause further timeouts. The shortage is measured by how late each [`Timer`](crate::Timer)
+//! fires. The idea is the "local health" of Lifeguard (Dadgar, Phillips and Currey, 2018).
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_types::MonotonicTime;
+
+use crate::clock::monotonic_time;
+
+/// Timeouts are multiplied by the mean lateness in these units.
+const UNIT: Duration = Duration::from_millis(20);
+const MAX_SLOWDOWN: u32 = 10;
+/// Limits the effect of one blocked thread on the mean.
+const MAX_SAMPLE: Duration = Duration::from_millis(400);
+const WINDOW: Duration = Duration::from_millis(400);
+const LOG_INTERVAL: Duration = Duration::from_secs(300);
+
+static SLOWDOWN: AtomicU32 = AtomicU32::new(1);
+static LATENESS: Mutex<Option<Lateness>> = Mutex::new(None);
+
+/// The factor by which this process extends its timeouts. It is 1 unless the process is short of CPU.
+pub fn slowdown() -> u32 {
+    SLOWDOWN.load(Ordering::Relaxed)
+}
+
+/// Extends a timeout or a retry interval. Never use it for a lease, which must not outlast what its grantor assumes.
+pub fn extend(duration: Duration) -> Duration {
+    duration.saturating_mul(slowdown())
+}
+
+pub(crate) fn record_lateness(sample: Duration) {
+    let now = monotonic_time();
+    let mut guard = LATENESS.lock();
+    let lateness = guard.get_or_insert_default();
+    let slowdown = lateness.record(now, sample);
+    SLOWDOWN.store(slowdown, Ordering::Relaxed);
+    if slowdown > 1 && now >= lateness.next_log {
+        lateness.next_log = now + LOG_INTERVAL;
+        let late = lateness.sustained;
+        drop(guard);
+        tracing::info!("this process is short of CPU, and its timers fire {late:.0?} late: extending its timeouts");
+    }
+}
+
+#[derive(Default)]
+struct Lateness {
+    window_ends: MonotonicTime,
+    sum: Duration,
+    count: u32,
+    previous_mean: Duration,
+    sustained: Duration,
+    next_log: MonotonicTime,
+}
+
+impl Lateness {
+    /// Returns the slowdown. It rises only after two late windows in a row, so that a single pause has no effect. It
+    /// falls gradually, because load comes in bursts.
+    fn record(&mut self, now: MonotonicTime, sample: Duration) -> u32 {
+        if now >= self.window_ends {
+            let mean = std::mem::take(&mut self.sum) / std::mem::take(&mut self.count).max(1);
+            self.sustained = mean.min(self.previous_mean).max(self.sustained * 9 / 10);
+            self.previous_mean = mean;
+            self.window_ends = now + WINDOW;
+        }
+        self.sum += sample.min(MAX_SAMPLE);
+        self.count += 1;
+        (self.sustained.div_duration_f64(UNIT) as u32).clamp(1, MAX_SLOWDOWN)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_lasting_lateness_extends_timeouts_and_only_for_a_while() {
+        let mut lateness = Lateness::default();
+        let mut now = MonotonicTime::default();
+        let mut after = |timers: usize, late_ms| {
+            let late = Duration::from_millis(late_ms);
+            let slowdowns = (0..timers).map(|_| {
+                now = now + Duration::from_millis(100) + late;
+                lateness.record(now, late)
+            });
+            Vec::from_iter(slowdowns)
+        };
+        assert_eq!(after(50, 30), [1; 50]);
+        assert_eq!(after(1, 60_000), [1]);
+        assert_eq!(after(50, 1), [1; 50], "a single pause");
+        assert_eq!(after(8, 110)[7], 5);
+        assert_eq!(after(4, 5000)[3], MAX_SLOWDOWN);
+        let recovery = after(100, 0);
+        assert_eq!([recovery[10], recovery[99]], [MAX_SLOWDOWN, 1]);
+    }
+}
