@@ -85,10 +85,11 @@ impl<R: Rng> Actor<R> {
     /// Queues a decision's records for Raft. A decision from an earlier controller epoch is dropped, because its
     /// request was already rejected when that epoch ended.
     pub fn finish_decision(&mut self, now: MonotonicTime, decision: FinishedDecision, effects: &mut Vec<Effect>) {
-        let FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents } =
+        let FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents, .. } =
             decision;
         let Some(origin) = self.deciding.take_if(|_| self.phase == Phase::Active(controller_epoch)) else { return };
         self.incidents = incidents;
+        effects.extend(decision.skipped_brokers.into_iter().map(Effect::Report));
         if let Some(message) = fault {
             effects.extend(self.incidents.rejection(now, &message).map(Effect::Report));
             if let Some(Request::FenceBroker(dead)) = &request {

@@ -46,6 +46,7 @@ pub struct FinishedDecision {
     /// The error message if the request was rejected because of a bug.
     pub(super) fault: Option<String>,
     pub(super) incident: Option<Incident>,
+    pub(super) skipped_brokers: Vec<Incident>,
     pub(super) audit: Option<Audit>,
     pub(super) incidents: Incidents,
 }
@@ -69,8 +70,22 @@ impl PendingDecision {
             CurrentReports { now: self.now, image: &self.image, reports: &self.reports, returns: &self.returns };
         let incident =
             request.as_ref().and_then(|it| incidents.describe(&self.origin, it, &self.image, &reports, &outcome));
+        let skipped_brokers = match request {
+            Some(Request::RebalanceLeaders) => incidents.skipped_brokers(&self.image, &self.reports.fitness),
+            _ => Vec::new(),
+        };
         let audit = request.as_ref().and_then(|it| Audit::of(it, &self.image, &outcome));
-        Box::new(FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents })
+        Box::new(FinishedDecision {
+            controller_epoch,
+            request,
+            outcome,
+            image,
+            fault,
+            incident,
+            skipped_brokers,
+            audit,
+            incidents,
+        })
     }
 
     /// Decides the request and replays its records. Deciding changes no state, so a panic fails only this request.

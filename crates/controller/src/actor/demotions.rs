@@ -26,6 +26,14 @@ pub(super) struct Demotions {
 }
 
 impl<R: Rng> Actor<R> {
+    /// Multiplies the time that brokers get to respond, because this controller is short of CPU. Call it before each step.
+    pub fn set_slowdown(&mut self, slowdown: u32) {
+        let timeout = self.config.session_timeout * slowdown.max(1);
+        self.sessions.set_timeout(timeout);
+        self.isolation.set_session_timeout(timeout);
+        self.demotions.conditions.set_extra_wait(timeout - self.config.session_timeout);
+    }
+
     pub(super) fn check_fitness(&mut self, now: MonotonicTime, heartbeat: &mut Heartbeat, effects: &mut Vec<Effect>) {
         if !self.is_active() {
             return;

@@ -13,11 +13,11 @@ const TOPICS: [(&str, [i32; 3]); 3] = [("a", [1, 2, 3]), ("b", [2, 3, 1]), ("c",
 const LINKS: [(i32, i32); 6] = [(1, 2), (2, 1), (1, 3), (3, 1), (2, 3), (3, 2)];
 
 #[derive(Clone, Copy, Default)]
-struct Faults<'a> {
-    broken: &'a [(i32, i32)],
-    connecting: &'a [(i32, i32)],
-    full: &'a [i32],
-    silent: &'a [i32],
+pub(super) struct Faults<'a> {
+    pub broken: &'a [(i32, i32)],
+    pub connecting: &'a [(i32, i32)],
+    pub full: &'a [i32],
+    pub silent: &'a [i32],
 }
 
 fn cluster(min_insync_replicas: i32, level: i16) -> Bench {
@@ -31,13 +31,20 @@ fn cluster(min_insync_replicas: i32, level: i16) -> Bench {
     bench
 }
 
-fn fail_over(bench: &mut Bench) {
+pub(super) fn with_standbys() -> Bench {
+    let mut bench = cluster(2, 5);
+    let voters = [1, 2, 3].map(|id| (BrokerId(id), Some(features::supported())));
+    bench.step(Event::ControllersSurveyed(Controllers(voters.into())));
+    bench
+}
+
+pub(super) fn fail_over(bench: &mut Bench) {
     bench.step(Event::LeadershipLost);
     bench.step(Event::LeadershipGained);
     bench.commit_all();
 }
 
-fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
+pub(super) fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
     for _ in 0..ms / 200 {
         bench.now += 200;
         for from in (1..=3).filter(|id| !faults.silent.contains(id)) {
@@ -60,7 +67,7 @@ fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
 }
 
 /// Lets each leader add the followers that reach it and that its ISR cannot spare.
-fn rejoin(bench: &mut Bench, broken: &[(i32, i32)]) {
+pub(super) fn rejoin(bench: &mut Bench, broken: &[(i32, i32)]) {
     let image = bench.log.clone();
     for topic in image.topics.values() {
         let before = &topic.partitions[&0];
@@ -85,7 +92,7 @@ fn demotions(bench: &Bench) -> Vec<(i32, &'static str)> {
 }
 
 /// Returns the number of leadership transfers and of fenced brokers.
-fn reactions(bench: &Bench) -> (usize, usize) {
+pub(super) fn reactions(bench: &Bench) -> (usize, usize) {
     let transfers = bench.other.iter().filter(|effect| **effect == Effect::TransferLeadership).count();
     (transfers, (1..=3).filter(|id| !bench.log.is_active(BrokerId(*id))).count())
 }
@@ -202,12 +209,6 @@ fn maintenance_moves_leaderships_hides_no_fault_and_never_ends_by_itself() {
 
 #[test]
 fn a_controller_that_loses_most_brokers_transfers_before_it_fences() {
-    let with_standbys = || {
-        let mut bench = cluster(2, 5);
-        let voters = [1, 2, 3].map(|id| (BrokerId(id), Some(features::supported())));
-        bench.step(Event::ControllersSurveyed(Controllers(voters.into())));
-        bench
-    };
     let mut bench = with_standbys();
     run(&mut bench, 1000, Faults { silent: &[2], ..Faults::default() });
     assert_eq!(reactions(&bench), (0, 1), "a minority is fenced without delay");
@@ -221,20 +222,6 @@ fn a_controller_that_loses_most_brokers_transfers_before_it_fences() {
     run(&mut bench, 3000, Faults { silent: &[2], ..Faults::default() });
     run(&mut bench, 3000, Faults { silent: &[2, 3], ..Faults::default() });
     assert_eq!(reactions(&bench), (1, 1), "the second broker makes a majority, and broker 1 still reaches it");
-
-    let all = Faults { silent: &[1, 2, 3], ..Faults::default() };
-    let mut bench = with_standbys();
-    run(&mut bench, 1800, all);
-    assert_eq!(reactions(&bench), (1, 0));
-    run(&mut bench, 200, all);
-    assert_eq!(reactions(&bench), (1, 3), "the transfer had no effect");
-
-    let mut bench = with_standbys();
-    for (ms, expected) in [(1000, (1, 0)), (2000, (2, 3)), (60_000, (2, 3))] {
-        run(&mut bench, ms, all);
-        assert_eq!(reactions(&bench), expected);
-        fail_over(&mut bench);
-    }
 }
 
 #[test]

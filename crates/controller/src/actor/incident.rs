@@ -12,7 +12,8 @@ use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of};
 
 use super::pipeline::{Internal, Origin};
 use crate::decide::{
-    BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBroker, ReportedLog, Request, stale_directories,
+    BrokerReports, Fitness, Forwarded, KafkaRequest, Outcome, RegisterBroker, ReportedLog, Request, stale_directories,
+    why_not_rebalanced,
 };
 use crate::heartbeat::Expiry;
 
@@ -44,9 +45,21 @@ pub(super) struct Incidents {
     last_rejection: Option<(MonotonicTime, String)>,
     /// Leaderless partitions whose last leader never created its replica, and therefore acknowledged no record.
     never_created: BTreeSet<TopicIdPartition>,
+    /// The brokers that the last rebalance skipped, and why.
+    skipped: BTreeSet<(BrokerId, &'static str)>,
 }
 
 impl Incidents {
+    /// Says why a rebalance skips brokers, unless the previous rebalance had the same reasons.
+    pub(super) fn skipped_brokers(&mut self, image: &MetadataImage, fitness: &Fitness) -> Vec<Incident> {
+        let before = std::mem::replace(&mut self.skipped, why_not_rebalanced(image, fitness));
+        let texts = self
+            .skipped
+            .difference(&before)
+            .map(|(id, reason)| format!("broker {id} does not regain its preferred leaderships yet, because {reason}"));
+        texts.map(|text| Incident { severity: Severity::Info, text }).collect()
+    }
+
     /// Returns the log message for a rejected change, or `None` if the same message was logged recently. Brokers repeat
     /// some requests with every heartbeat, which would flood the log.
     pub(super) fn rejection(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {

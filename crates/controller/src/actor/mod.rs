@@ -72,6 +72,8 @@ mod incident;
 #[cfg(test)]
 mod large_cluster_tests;
 mod leadership;
+#[cfg(test)]
+mod overload_tests;
 mod pacing;
 mod pipeline;
 #[cfg(test)]
@@ -315,7 +317,9 @@ impl<R: Rng> Actor<R> {
         self.check_tokens(now);
         self.check_deleted_topics(now);
         if self.rebalance_at.is_some_and(|at| now >= at) {
-            if self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
+            // A rebalance that awaits its commit has not seen the latest changes, and would swallow this request.
+            let is_pending = self.internal.contains(&Internal::Rebalance);
+            if !is_pending && self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
                 self.rebalance_at = None;
                 self.request_internally(Internal::Rebalance);
             } else {

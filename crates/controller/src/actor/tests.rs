@@ -149,6 +149,17 @@ impl Bench {
         (proposal, outcome)
     }
 
+    pub(super) fn respond_to_probes(&mut self) {
+        for effect in std::mem::take(&mut self.other) {
+            match effect {
+                Effect::Probe { probe, .. } => {
+                    self.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::Responded }));
+                }
+                other => self.other.push(other),
+            }
+        }
+    }
+
     pub(super) fn tell_image(&mut self) {
         self.step(Event::ImageAdvanced(self.log.clone()));
     }

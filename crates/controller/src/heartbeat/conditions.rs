@@ -20,9 +20,10 @@ const MAX_GATHERING_TIME: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct Conditions {
     reports: BTreeMap<BrokerId, Report>,
-    /// The links that are currently reported as broken, each with the time of its first report.
+    /// The links that are currently reported as broken, each with the time of its first report plus `extra_wait`.
     suspected: BTreeMap<BrokenLink, MonotonicTime>,
     evaluate_at: MonotonicTime,
+    extra_wait: Duration,
 }
 
 #[derive(Debug)]
@@ -33,6 +34,11 @@ struct Report {
 }
 
 impl Conditions {
+    /// Gives a reported link more time to connect, because the nodes are short of CPU.
+    pub fn set_extra_wait(&mut self, extra_wait: Duration) {
+        self.extra_wait = extra_wait;
+    }
+
     /// Stores a heartbeat's report. Returns the fitness of all brokers, unless it was computed a moment ago.
     pub fn heartbeat(
         &mut self,
@@ -64,7 +70,9 @@ impl Conditions {
             let peers = peers.filter(move |(to, epoch)| *to != from && is_serving(image, **to, **epoch));
             peers.map(|(to, _)| BrokenLink { from: *from, to: *to })
         });
-        self.suspected = reported.map(|link| (link, self.suspected.get(&link).copied().unwrap_or(now))).collect_map();
+        self.suspected = reported
+            .map(|link| (link, self.suspected.get(&link).copied().unwrap_or(now + self.extra_wait)))
+            .collect_map();
     }
 
     fn fitness(&self, now: MonotonicTime, image: &MetadataImage) -> Fitness {

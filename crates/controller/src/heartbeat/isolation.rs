@@ -6,6 +6,7 @@
 //!   successor has never heard them, and fences them if they stay silent.
 //! - It does not fence them while the remaining brokers still reach them. Their leaders keep serving through follower
 //!   confirmation. This covers a controller without a successor.
+//! - While it hears no broker at all, it waits, because no broker could take over from another. They may all be late.
 //! - A controller that has fenced several brokers and hears no other node transfers too. Its successor has fenced none,
 //!   so the transfers end.
 //! - So does a controller that has lost and regained most brokers one after the other, as with packet loss.
@@ -24,6 +25,8 @@ use crate::decide::BrokerReference;
 const RETRY_SESSIONS: u32 = 5;
 /// For how many session timeouts the return of a fenced broker counts against this controller.
 const RETURN_SESSIONS: u32 = 30;
+/// After this many session timeouts without any heartbeat, the brokers are fenced, so that the metrics show the outage.
+const OUTAGE_SESSIONS: u32 = 10;
 
 /// The state of one activation of a controller.
 #[derive(Debug)]
@@ -31,6 +34,10 @@ pub struct Isolation {
     node_id: BrokerId,
     session_timeout: Duration,
     heard: BTreeMap<BrokerId, MonotonicTime>,
+    /// When any broker was last heard, or else when this controller became active.
+    last_heartbeat: MonotonicTime,
+    /// After all brokers were late, the first to return does not get the others fenced before this time.
+    grace_ends: MonotonicTime,
     /// When a broker on another node was last heard, or else when this controller became active.
     last_contact: MonotonicTime,
     /// The brokers whose sessions have expired since `last_contact`.
@@ -51,6 +58,8 @@ impl Isolation {
             node_id,
             session_timeout,
             heard: BTreeMap::new(),
+            last_heartbeat: now,
+            grace_ends: now,
             last_contact: now,
             lost: BTreeSet::new(),
             postponed: BTreeMap::new(),
@@ -61,10 +70,18 @@ impl Isolation {
         }
     }
 
+    pub fn set_session_timeout(&mut self, extended: Duration) {
+        self.session_timeout = extended;
+    }
+
     pub fn on_heartbeat(&mut self, now: MonotonicTime, image: &MetadataImage, sender: BrokerReference) {
         if image.broker_epoch(sender.broker) != Some(sender.broker_epoch) {
             return;
         }
+        if now.since(self.last_heartbeat) >= self.session_timeout {
+            self.grace_ends = now + self.session_timeout;
+        }
+        self.last_heartbeat = now;
         self.heard.insert(sender.broker, now);
         self.postponed.remove(&sender);
         if let Some((_, returned_at)) =
@@ -90,9 +107,10 @@ impl Isolation {
             return true;
         }
         self.lost.insert(broker.broker);
-        let is_doubtful = expiry != Expiry::ConnectionRefused
+        let is_among_majority = expiry != Expiry::ConnectionRefused
             && self.has_gone_silent(now, broker.broker)
             && is_majority(image, |id| self.has_gone_silent(now, id));
+        let is_doubtful = is_among_majority || (matches!(expiry, Expiry::Silent(_)) && self.are_all_late(now, image));
         if is_doubtful {
             self.postponed.insert(broker, expiry);
         } else if self.heard.contains_key(&broker.broker) {
@@ -106,8 +124,12 @@ impl Isolation {
         let returns = self.interrupted.values().filter_map(|(_, returned_at)| *returned_at);
         let returns = returns.filter(|at| now.since(*at) < RETURN_SESSIONS * self.session_timeout).count();
         let is_lossy = returns > 1 && 2 * returns > self.heard.len();
-        let is_alone = self.lost.len() > 1 && now.since(self.last_contact) >= 2 * self.session_timeout;
-        let is_due = (is_alone || is_lossy || !self.postponed.is_empty())
+        let has_lost_majority = self.postponed.keys().any(|it| self.heard.contains_key(&it.broker));
+        let is_alone = self.postponed.is_empty()
+            && self.lost.len() > 1
+            && now.since(self.last_contact) >= 2 * self.session_timeout;
+        let is_due = (is_alone || is_lossy || has_lost_majority)
+            && now >= self.grace_ends
             && self.transferred_at.is_none_or(|at| now.since(at) >= RETRY_SESSIONS * self.session_timeout);
         if is_due {
             self.transferred_at = Some(now);
@@ -124,7 +146,8 @@ impl Isolation {
         conditions: &Conditions,
     ) -> Vec<(BrokerReference, Expiry)> {
         self.checked_at = now;
-        if self.postponed.is_empty() || self.transferred_at.is_some_and(|at| now.since(at) < self.session_timeout) {
+        let is_transferring = self.transferred_at.is_some_and(|at| now.since(at) < self.session_timeout);
+        if self.postponed.is_empty() || is_transferring || now < self.grace_ends || self.are_all_late(now, image) {
             return Vec::new();
         }
         let (silent, witnesses): (Vec<_>, Vec<_>) =
@@ -140,6 +163,12 @@ impl Isolation {
 
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         (!self.postponed.is_empty() || self.lost.len() > 1).then(|| self.checked_at + HEARTBEAT_INTERVAL)
+    }
+
+    fn are_all_late(&self, now: MonotonicTime, image: &MetadataImage) -> bool {
+        let late = self.session_timeout / 2..OUTAGE_SESSIONS * self.session_timeout;
+        late.contains(&now.since(self.last_heartbeat))
+            && image.brokers.keys().filter(|id| image.is_active(**id)).count() > 1
     }
 
     fn has_gone_silent(&self, now: MonotonicTime, id: BrokerId) -> bool {

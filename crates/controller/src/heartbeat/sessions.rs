@@ -20,6 +20,8 @@ const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 /// The active controller's heartbeat sessions with all brokers. A method's `image` must be the committed metadata.
 #[derive(Debug)]
 pub struct Sessions {
+    configured_timeout: Duration,
+    /// The configured timeout, extended while this controller is short of CPU.
     timeout: Duration,
     unclean_leader_election: bool,
     is_active: bool,
@@ -54,6 +56,7 @@ impl Sessions {
     /// controller's static `unclean.leader.election.enable`, which heartbeat responses pass on to brokers.
     pub fn new(timeout: Duration, unclean_leader_election: bool) -> Sessions {
         Sessions {
+            configured_timeout: timeout,
             timeout,
             unclean_leader_election,
             is_active: false,
@@ -65,10 +68,18 @@ impl Sessions {
         }
     }
 
+    pub fn set_timeout(&mut self, extended: Duration) {
+        self.timeout = extended;
+    }
+
     /// Returns whether a broker's process is alive, according to its session.
     pub fn liveness(&self, broker: BrokerId) -> Liveness {
         match self.by_broker.get(&broker) {
             Some(session) if session.has_expired => Liveness::Gone,
+            // A restarted broker gives up if its predecessor blocks the registration for long, so this is not extended.
+            Some(session) if self.pauses.last_look() > session.last_heard + 3 * self.configured_timeout => {
+                Liveness::Gone
+            }
             Some(session) if session.stream.is_some() => Liveness::Lives,
             Some(_) => Liveness::Unheard,
             None => Liveness::Gone,
@@ -140,7 +151,7 @@ impl Sessions {
     /// probes those that have no heartbeat stream to this controller.
     pub fn activate(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.is_active = true;
-        self.pauses = PauseDetector::new(now, self.timeout / 2);
+        self.pauses = PauseDetector::new(now, self.configured_timeout / 2);
         self.probes.clear();
         let mut kept = std::mem::take(&mut self.by_broker);
         for broker in image.brokers.values() {
@@ -240,7 +251,7 @@ impl Sessions {
         let sessions = self.by_broker.values().filter(|session| !session.has_expired);
         let sessions = sessions.map(|session| session.expiry(self.timeout).0);
         let due = sessions.chain(self.probes.values().map(|probe| self.result_deadline(probe))).min()?;
-        Some(due.min(self.pauses.last_look() + self.timeout / 4))
+        Some(due.min(self.pauses.last_look() + self.configured_timeout / 4))
     }
 
     /// Returns the deadline for a probe's result. If the driver has reported no result by then, the probe is treated as

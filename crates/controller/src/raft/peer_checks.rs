@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use openraft::ReadPolicy;
+use raftsman_net::overload::extend;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, CollectMap, WallTime};
 use tokio::time::timeout;
@@ -22,7 +23,7 @@ impl Quorum {
             Some(member) => member.wall_time_ms.map(|ms| (id, Some(WallTime(ms)))),
             None => Some((id, None)),
         };
-        self.describe_other_voters(false, TIMEOUT).await.into_iter().filter_map(clock).collect_map()
+        self.describe_other_voters(false, extend(TIMEOUT)).await.into_iter().filter_map(clock).collect_map()
     }
 
     pub fn note_caller(&self, broker: BrokerId) {
@@ -31,7 +32,7 @@ impl Quorum {
 
     /// Returns the brokers that have recently contacted a voter that could lead, but not this controller.
     pub async fn stranded_brokers(&self) -> Vec<BrokerId> {
-        let members = self.describe_other_voters(false, TIMEOUT).await;
+        let members = self.describe_other_voters(false, extend(TIMEOUT)).await;
         let own = self.callers.recent();
         let image = self.feed.image();
         let candidates = members.into_iter().filter_map(|(id, member)| member.filter(|_| !image.avoids_leading(id)));
@@ -68,6 +69,6 @@ impl Quorum {
     /// Asks a majority to confirm that this controller is still the leader. On success, this controller's metadata
     /// image contains everything that was committed before the call.
     pub async fn confirm_leadership(&self) -> bool {
-        matches!(timeout(TIMEOUT, self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await, Ok(Ok(_)))
+        matches!(timeout(extend(TIMEOUT), self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await, Ok(Ok(_)))
     }
 }

@@ -291,6 +291,7 @@ impl Driver {
         let mut effects = std::mem::take(&mut self.effects);
         actor.set_wall_time(self.deletion.trusted_time(clocks));
         actor.suspend_expiry(!self.deletion.may_expire(clocks, actor.image()));
+        actor.set_slowdown(raftsman_net::overload::slowdown());
         input(actor, now, &mut effects);
         if let Some(decision) = actor.next_decision(now) {
             let done = self.done.clone();
@@ -326,7 +327,7 @@ impl Driver {
                 self.streams.remove(&stream);
             }
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
-            Effect::TransferLeadership => self.quorum.transfer_leadership(),
+            Effect::TransferLeadership => self.quorum.offer_leadership(),
             Effect::PlanMoves(image) => self.plan_moves(*image),
             Effect::Active(active) => {
                 let role = if active { "is now active" } else { "is no longer active" };

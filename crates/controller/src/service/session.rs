@@ -13,7 +13,7 @@ use super::reply;
 use crate::heartbeat::{SessionEvent, StreamId};
 
 /// The maximum number of heartbeat responses that are queued for a broker.
-const MAX_QUEUED_REPLIES: usize = 16;
+const MAX_QUEUED_REPLIES: usize = 64;
 
 pub(super) type Replies = Pin<Box<dyn Stream<Item = Result<pb::BrokerHeartbeatReply, Status>> + Send>>;
 

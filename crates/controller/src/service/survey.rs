@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::overload::{extend, slowdown};
 use raftsman_net::tick::sleep_until_tick;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -49,14 +50,14 @@ async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Rece
             && misses_brokers(&quorum.feed().image(), quorum.node_id())
             && quorum.stranded_brokers().await.iter().any(|id| !quorum.feed().image().is_active(*id));
         polls = if is_stranded { polls + 1 } else { 0 };
-        if polls >= STRANDED_POLLS && Instant::now() >= allowed_at {
+        if polls >= STRANDED_POLLS * slowdown() && Instant::now() >= allowed_at {
             quorum.transfer_leadership();
             if allowed_at.elapsed() > STRANDED_BACKOFF.1 {
                 backoff = STRANDED_BACKOFF.0;
             }
             (allowed_at, backoff) = (Instant::now() + backoff, (2 * backoff).min(STRANDED_BACKOFF.1));
         }
-        sleep_until_tick(STRANDED_INTERVAL).await;
+        sleep_until_tick(extend(STRANDED_INTERVAL)).await;
     }
 }
 

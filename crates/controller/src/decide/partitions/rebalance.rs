@@ -1,9 +1,12 @@
 //! Moves partition leadership back to the preferred replicas (`auto.leader.rebalance.enable`).
 
+use std::collections::BTreeSet;
+
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
+use raftsman_types::BrokerId;
 
 use super::election::{Election, Target, partitions_where};
-use crate::decide::context::{Decision, DecisionContext, Draft};
+use crate::decide::context::{Decision, DecisionContext, Draft, Fitness};
 
 /// The maximum number of partitions that change leader in one step of a leader rebalance, controlled shutdown or
 /// demotion. The next step starts only after the brokers have applied the previous step.
@@ -16,6 +19,30 @@ pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool 
         && partition
             .preferred_replica()
             .is_some_and(|id| partition.isr.contains(&id) && image.is_active(id) && !image.avoids_leading(id))
+}
+
+/// Returns the unfenced brokers to which a rebalance does not return all their leaderships, each with its reasons.
+pub fn why_not_rebalanced(image: &MetadataImage, fitness: &Fitness) -> BTreeSet<(BrokerId, &'static str)> {
+    let partitions = image.topics.values().flat_map(|topic| topic.partitions.values().map(move |it| (topic, it)));
+    let mut reasons = BTreeSet::new();
+    for (topic, partition) in partitions.filter(|(_, it)| it.leader.is_some() && it.leader != it.preferred_replica()) {
+        let Some(id) = partition.preferred_replica().filter(|id| image.is_active(*id)) else { continue };
+        let reason = if image.is_in_maintenance(id) {
+            "it is in maintenance"
+        } else if image.is_demoted(id) {
+            "it is demoted"
+        } else if fitness.is_full(id) {
+            "its disk is full"
+        } else if !partition.isr.contains(&id) {
+            "some of its replicas are not in sync"
+        } else if !fitness.may_prefer(image, topic, partition, id) {
+            "its connections with other brokers are not known to work"
+        } else {
+            continue;
+        };
+        reasons.insert((id, reason));
+    }
+    reasons
 }
 
 pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()> {

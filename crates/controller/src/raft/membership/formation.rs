@@ -14,6 +14,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::overload::extend;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, StableSort, Uuid, WaitLog};
 use tokio::time::{Instant, sleep, timeout};
@@ -35,6 +36,8 @@ const RETRY: Duration = Duration::from_millis(50);
 const REJECTED_FOR: Duration = Duration::from_secs(5);
 /// How long a controller waits for a cluster before it logs the reason for waiting.
 const LOG_AFTER: Duration = Duration::from_secs(1);
+/// How long a controller waits for a cluster before it advises breaking its promise. The candidate may only be slow.
+const ADVISE_AFTER: Duration = Duration::from_secs(60);
 
 /// The state that a controller keeps between its attempts to join or form a cluster.
 #[derive(Debug)]
@@ -95,7 +98,7 @@ impl Quorum {
         let mut search = Search::new();
         let membership = async {
             while !self.attempt(configured.as_deref(), &mut search).await? {
-                sleep(RETRY).await;
+                sleep(extend(RETRY)).await;
             }
             self.stay_member().await
         };
@@ -174,7 +177,10 @@ impl Quorum {
             },
             bootstrap: self.address_book.bootstrap(),
             others,
-            promised: binding.as_ref().and_then(|b| Some((&*b.cluster_id, b.promised_to?))),
+            promised: binding
+                .as_ref()
+                .filter(|_| search.started.elapsed() >= ADVISE_AFTER)
+                .and_then(|b| Some((&*b.cluster_id, b.promised_to?))),
             lost_log: self.address_book.earlier_life(),
             not_joined: search.not_joined.as_deref(),
         };
@@ -263,7 +269,7 @@ impl Quorum {
             candidate: Some(member_to_pb(self.identity.raft_id(), own)),
             to: other.raft_id,
         };
-        match timeout(ASK_TIMEOUT, client.promise(request)).await {
+        match timeout(extend(ASK_TIMEOUT), client.promise(request)).await {
             Ok(Ok(reply)) => reply.into_inner().promised,
             Ok(Err(_)) | Err(_) => false,
         }
@@ -358,7 +364,7 @@ impl Quorum {
             member: Some(member_to_pb(self.identity.raft_id(), self.address_book.own())),
             wants_vote: false,
         };
-        let response = timeout(JOIN_TIMEOUT, client.join(request)).await;
+        let response = timeout(extend(JOIN_TIMEOUT), client.join(request)).await;
         let mut rejected = None;
         search.not_joined = match response {
             Ok(Ok(reply)) => {

@@ -3,6 +3,7 @@
 
 use futures::future::join_all;
 use raftsman_metadata::ScramUsers;
+use raftsman_net::overload::extend;
 use raftsman_rpc::{raft as pb, users_from_pb};
 use tokio::time::timeout;
 
@@ -24,7 +25,7 @@ impl Quorum {
         for _ in 0..FORMATION_ATTEMPTS {
             let mut client = self.peers.client(&self.address_book.address_of(node)).ok()?;
             if let Ok(Ok(reply)) =
-                timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest::default())).await
+                timeout(extend(ASK_TIMEOUT), client.describe_member(pb::DescribeMemberRequest::default())).await
             {
                 let member = Some(reply.into_inner()).filter(|member| member.raft_id == id)?;
                 let users = users_from_pb(&member.first_users);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::overload::extend;
 use raftsman_net::tick::sleep_until_tick;
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::{CollectMap, WaitLog};
@@ -80,7 +81,7 @@ impl Quorum {
                     tracing::warn!("{reason}");
                 }
             }
-            sleep(CHECK_INTERVAL).await;
+            sleep(extend(CHECK_INTERVAL)).await;
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::Timer;
+use raftsman_net::overload::extend;
 use raftsman_net::tick::next_tick;
 use raftsman_types::WaitLog;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -30,11 +31,11 @@ impl Quorum {
             let responses = self.verify().await;
             self.detect_other_clusters(&responses, &mut log, started.elapsed());
             self.log_former_members(&mut former_log, started.elapsed());
-            let earliest = Instant::now() + MIN_PAUSE;
+            let earliest = Instant::now() + extend(MIN_PAUSE);
             let due = match self.participation() {
                 Participation::Full if self.has_leader() => next_tick(earliest, INTERVAL),
                 Participation::Unverified if started.elapsed() < STARTING_FOR => earliest,
-                _ => earliest + LEADERLESS_INTERVAL,
+                _ => earliest + extend(LEADERLESS_INTERVAL),
             };
             tokio::select! {
                 () = Timer::at(due) => {}
@@ -59,9 +60,9 @@ impl Quorum {
                 let member = informed.borrow().clone().filter(|_| !self.has_leader());
                 let (Some(member), Some(binding)) = (member, self.identity.binding()) else { break };
                 self.ask_to_join(&binding.cluster_id, &member, &mut search).await?;
-                sleep(LEADERLESS_INTERVAL).await;
+                sleep(extend(LEADERLESS_INTERVAL)).await;
             }
-            sleep(LEADERLESS_INTERVAL).await;
+            sleep(extend(LEADERLESS_INTERVAL)).await;
         }
         Ok(())
     }

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use raftsman_net::overload::extend;
 use raftsman_types::BrokerId;
 
 const RECENT: Duration = Duration::from_secs(2);
@@ -21,7 +22,7 @@ impl Callers {
 
     pub fn recent(&self) -> Vec<BrokerId> {
         let mut callers = self.0.lock();
-        callers.retain(|_, at| at.elapsed() < RECENT);
+        callers.retain(|_, at| at.elapsed() < extend(RECENT));
         callers.keys().copied().collect()
     }
 }

@@ -2,6 +2,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use raftsman_net::overload::extend;
 use raftsman_net::{KeepAlive, Security, Stream, connector, endpoint};
 use raftsman_rpc::raft::raft_client::RaftClient;
 use tokio::io::AsyncReadExt;
@@ -65,7 +66,7 @@ impl Peers {
 
     /// Drops the connection to `address`, because it may lead to the wrong node.
     pub fn disconnect(&self, address: &str) {
-        self.channels.lock().retain(|at, (_, created)| at != address || created.elapsed() < MIN_CHANNEL_AGE);
+        self.channels.lock().retain(|at, (_, created)| at != address || created.elapsed() < extend(MIN_CHANNEL_AGE));
     }
 }
 

@@ -101,7 +101,7 @@ pub(crate) async fn wait_for_leader(config: &ControllerConfig) {
 impl Quorum {
     /// Asks the controllers at these addresses to describe themselves. Returns those that respond in time.
     pub(in crate::raft) async fn describe(&self, addresses: impl IntoIterator<Item = String>) -> Vec<Description> {
-        Description::collect(&self.peers, addresses, None, ASK_TIMEOUT).await
+        Description::collect(&self.peers, addresses, None, self.with_distance(ASK_TIMEOUT)).await
     }
 
     /// Asks all members, including this one, to describe themselves. Returns those that respond in time.

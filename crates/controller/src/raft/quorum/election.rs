@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::{BoxFuture, Fuse, FutureExt, join_all};
 use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
+use raftsman_net::overload::slowdown;
 use raftsman_rpc::raft::Fitness;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, sleep, timeout};
@@ -89,7 +90,10 @@ impl Quorum {
                 }
             }
             // Keep the usual rate of heartbeats with extended timeouts, which a follower may not have.
-            if view.lease > self.lease && withdrawal.is_none() && heartbeat_at.elapsed() >= self.heartbeat_interval {
+            if view.lease > self.lease
+                && withdrawal.is_none()
+                && heartbeat_at.elapsed() >= self.heartbeat_interval * 3 / 2
+            {
                 heartbeat_at = Instant::now();
                 self.raft.trigger().heartbeat().now_or_never();
             }
@@ -107,6 +111,8 @@ impl Quorum {
             leader: current_leader(&metrics),
             membership: metrics.membership_config.clone(),
             lease: self.extended_lease(),
+            max_gap: self.lease.mul_f64(self.measured_pace()),
+            is_overloaded: slowdown() > 1,
             may_campaign,
             is_demoted: self.feed.image().avoids_leading(self.node_id()),
             is_stalled: *self.stalled.borrow(),
@@ -161,9 +167,14 @@ impl Quorum {
         }
     }
 
-    /// Transfers the leadership because the brokers do not reach this controller, if another voter can take it.
+    /// Transfers the leadership because this controller does not serve the brokers, if another voter is fitter.
+    pub fn offer_leadership(&self) {
+        self.election.send(Event::Unreachable { is_confirmed: false });
+    }
+
+    /// Transfers the leadership because brokers reach a standby but not this controller, if any voter can take it.
     pub fn transfer_leadership(&self) {
-        self.election.send(Event::Unreachable);
+        self.election.send(Event::Unreachable { is_confirmed: true });
     }
 
     pub(in crate::raft) fn fitness(&self) -> Fitness {

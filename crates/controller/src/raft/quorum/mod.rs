@@ -31,6 +31,7 @@ use openraft::storage::{RaftLogReader, RaftLogStorage};
 use openraft::{Config, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
+use raftsman_net::overload::extend;
 use raftsman_rpc::metadata::Batch;
 use raftsman_rpc::raft::Checkpoint;
 use raftsman_types::{BrokerId, Counter};
@@ -270,7 +271,7 @@ impl Quorum {
     pub async fn propose(&self, entry: &MetadataEntry) -> Proposal {
         let encoded = EncodedEntry(Batch::from(entry).to_bytes());
         let proposal = tokio::select! {
-            written = tokio::time::timeout(PROPOSAL_TIMEOUT, self.write(encoded)) => written.unwrap_or(Proposal::Unknown),
+            written = tokio::time::timeout(extend(PROPOSAL_TIMEOUT), self.write(encoded)) => written.unwrap_or(Proposal::Unknown),
             // The local store has stalled, but the other controllers may have the entry and may still commit it.
             () = self.wait_for_stall() => Proposal::Unknown,
         };
@@ -290,7 +291,7 @@ impl Quorum {
                         return Proposal::Rejected;
                     }
                     // The leader is waiting for its first acknowledgement, or for the end of a transfer.
-                    tokio::time::sleep(PROPOSAL_RETRY).await;
+                    tokio::time::sleep(extend(PROPOSAL_RETRY)).await;
                 }
                 // This includes an entry that was truncated here. Another voter may still have it, and commit it.
                 Err(error) => {
@@ -304,7 +305,7 @@ impl Quorum {
     /// Detects a stalled metadata store: a flush that lasts longer than two leases.
     fn check_store(&self) {
         let waited = self.log.flush_duration();
-        let stalled = waited > 2 * self.lease + self.delays.lock().flush_time;
+        let stalled = waited > extend(2 * self.lease) + self.delays.lock().flush_time;
         if self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled) {
             match stalled {
                 true => tracing::warn!(

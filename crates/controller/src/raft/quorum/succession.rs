@@ -43,11 +43,15 @@ pub(super) struct View {
     pub leader: Option<Vote>,
     pub membership: Arc<StoredMembership>,
     pub lease: Duration,
+    /// A longer gap between two steps is a pause of the process.
+    pub max_gap: Duration,
     /// The index of the first uncommitted entry, if this controller is a leader that a majority responds to.
     pub uncommitted: Option<u64>,
     pub may_campaign: bool,
     pub is_demoted: bool,
     pub is_stalled: bool,
+    /// Whether the process is so short of CPU that it extends its timeouts.
+    pub is_overloaded: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -62,12 +66,12 @@ pub(super) struct Position {
 
 #[derive(Debug)]
 pub(super) enum Event {
-    /// Time has passed. A gap of more than a lease between two steps counts as a pause of the process.
+    /// Time has passed.
     Tick,
     /// A member, possibly this one, has lost its connection to `leader` and cannot open another.
     LeaderLost { by: RaftId, leader: RaftId },
-    /// The brokers do not reach this controller.
-    Unreachable,
+    /// The brokers do not reach this controller. That is confirmed if they reach a standby, and so are not just late.
+    Unreachable { is_confirmed: bool },
     /// The result of `Effect::Poll`, including this controller's own position.
     Positions(Vec<Position>),
 }
@@ -101,6 +105,12 @@ struct Failover {
     has_successor: bool,
 }
 
+#[derive(Debug, Clone, Copy)]
+struct Unreachable {
+    at: Duration,
+    is_confirmed: bool,
+}
+
 /// All times are measured from the start of the machine.
 #[derive(Debug, Default)]
 pub(super) struct Succession {
@@ -115,9 +125,10 @@ pub(super) struct Succession {
     next_poll: Duration,
     transferred_at: Option<Duration>,
     last_successor: Option<RaftId>,
-    unreachable_at: Option<Duration>,
-    /// `View::uncommitted`, and since when it has had that value.
-    uncommitted: (Option<u64>, Duration),
+    unreachable: Option<Unreachable>,
+    /// The last value of `View::uncommitted`.
+    uncommitted: Option<u64>,
+    uncommitted_since: Duration,
     withdrawal: Option<(Duration, &'static str)>,
 }
 
@@ -127,7 +138,10 @@ impl Succession {
         match event {
             Event::Tick => {}
             Event::LeaderLost { by, leader } => self.on_leader_lost(now, view, by, leader),
-            Event::Unreachable => (self.unreachable_at, self.transferred_at) = (Some(now), None),
+            Event::Unreachable { is_confirmed } => {
+                self.unreachable = Some(Unreachable { at: now, is_confirmed });
+                self.transferred_at = None;
+            }
             Event::Positions(_) if !self.is_polling => {}
             Event::Positions(positions) => {
                 self.is_polling = false;
@@ -153,9 +167,9 @@ impl Succession {
     pub fn fitness(&self, view: &View) -> Fitness {
         if view.is_stalled || !view.may_campaign {
             Fitness::Unable
-        } else if view.is_demoted || self.unreachable_at.is_some() || self.pauses.len() >= PAUSES_FOR_HANDOVER {
+        } else if view.is_demoted || self.unreachable.is_some() || self.pauses.len() >= PAUSES_FOR_HANDOVER {
             Fitness::Impaired
-        } else if self.pauses.is_empty() {
+        } else if self.pauses.is_empty() && !view.is_overloaded {
             Fitness::Healthy
         } else {
             Fitness::Paused
@@ -163,24 +177,27 @@ impl Succession {
     }
 
     fn advance(&mut self, now: Duration, view: &View) {
-        if now > std::mem::replace(&mut self.last_step, now) + view.lease {
+        if now > std::mem::replace(&mut self.last_step, now) + view.max_gap {
             self.pauses.push(now);
         }
-        self.pauses.retain(|at| now < *at + RECENT_LEASES * view.lease);
+        self.pauses.retain(|at| now < *at + RECENT_LEASES * view.max_gap);
         self.reports.retain(|_, at| now < *at + REPORT_LIFETIME.max(2 * view.lease));
         self.transferred_at.take_if(|at| now >= *at + HANDOVER_INTERVAL);
-        self.unreachable_at.take_if(|at| now >= *at + UNREACHABLE_FOR);
+        self.unreachable.take_if(|it| now >= it.at + UNREACHABLE_FOR);
         if view.leader.is_some() && view.leader != self.leader {
             (self.leader, self.is_polling, self.next_poll) = (view.leader, false, now);
             self.reports.clear();
             self.withdrawal = None;
         }
         let limit = WITHDRAWAL_LEASES * view.lease;
-        if self.withdrawal.take_if(|(at, _)| now >= *at + limit).is_some() || self.uncommitted.0 != view.uncommitted {
-            self.uncommitted = (view.uncommitted, now);
+        let has_withdrawal_ended = self.withdrawal.take_if(|(at, _)| now >= *at + limit).is_some();
+        let has_progressed = self.uncommitted != view.uncommitted;
+        if has_withdrawal_ended || has_progressed {
+            self.uncommitted = view.uncommitted;
+            self.uncommitted_since = now;
         }
         // Heartbeats can succeed while entries do not, because of a wrong MTU or a voter's stalled disk.
-        if view.uncommitted.is_some() && now >= self.uncommitted.1 + limit {
+        if view.uncommitted.is_some() && now >= self.uncommitted_since + limit {
             self.withdrawal.get_or_insert((now, "unable to commit although a majority responds"));
         }
         if !self.reports.contains_key(&view.id) {
@@ -249,8 +266,16 @@ impl Succession {
             None
         } else if view.is_stalled {
             Some(("waiting for its disk", Fitness::Impaired))
-        } else if self.unreachable_at.is_some_and(|at| now < at + REPORT_LIFETIME.max(2 * view.lease)) {
-            Some(("not reached by enough brokers", Fitness::Impaired))
+        } else if let Some(unreachable) =
+            self.unreachable.filter(|it| now < it.at + REPORT_LIFETIME.max(2 * view.lease))
+        {
+            // A voter that has just failed in the same way, or that is as overloaded, would do no better.
+            let required = match (unreachable.is_confirmed, view.is_overloaded) {
+                (true, _) => Fitness::Impaired,
+                (false, false) => Fitness::Paused,
+                (false, true) => Fitness::Healthy,
+            };
+            Some(("not reached by enough brokers", required))
         } else if view.is_demoted {
             Some(("demoted or in maintenance", Fitness::Paused))
         } else {

@@ -17,7 +17,18 @@ fn member(id: u64, voters: u64) -> View {
     let nodes: BTreeMap<_, _> = (1..=voters).map(|id| (id, QuorumNode::default())).collect();
     let (membership, lease) = (Arc::new(StoredMembership::new(None, nodes.into())), Duration::from_millis(400));
     let leader = Some(Vote::new_committed(1, 1));
-    View { id, leader, membership, lease, uncommitted: None, may_campaign: true, is_demoted: false, is_stalled: false }
+    View {
+        id,
+        leader,
+        membership,
+        lease,
+        max_gap: lease,
+        is_overloaded: false,
+        uncommitted: None,
+        may_campaign: true,
+        is_demoted: false,
+        is_stalled: false,
+    }
 }
 
 fn position(word: &&str) -> Position {
@@ -37,7 +48,9 @@ fn event(view: &mut View, words: &[&str]) -> Event {
     match words {
         [by, "loses", leader] => return Event::LeaderLost { by: number(by), leader: number(leader) },
         ["positions", all @ ..] => return Event::Positions(all.iter().map(position).collect()),
-        ["unreachable"] => return Event::Unreachable,
+        ["unreachable"] => return Event::Unreachable { is_confirmed: false },
+        ["bypassed"] => return Event::Unreachable { is_confirmed: true },
+        ["overloaded"] => view.is_overloaded = true,
         ["election"] => view.leader = None,
         ["leader", id] => view.leader = Some(Vote::new_committed(2, number(id))),
         ["uncommitted", index] => view.uncommitted = Some(number(index)),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::Timer;
+use raftsman_net::overload::{extend, slowdown};
 use raftsman_net::tick::sleep_until_tick;
 use tokio::time::sleep;
 
@@ -70,7 +71,11 @@ impl Quorum {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
             // A leader may be lost because the network has become slower, so measure more often then.
-            let due = if pause < MEASURE_EVERY.1 { Timer::after(pause) } else { sleep_until_tick(pause) };
+            let due = if pause < MEASURE_EVERY.1 {
+                Timer::after(extend(pause).min(MEASURE_EVERY.1))
+            } else {
+                sleep_until_tick(pause)
+            };
             let is_lost = tokio::select! {
                 _ = lost_leader.changed() => true,
                 () = due => self.leader().is_none(),
@@ -83,18 +88,23 @@ impl Quorum {
     pub async fn measure_flush_times(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         loop {
-            let is_slow = self.pace() > 1.0 || self.log.flush_duration() > self.heartbeat_interval;
+            let is_slow = self.measured_pace() > 1.0 || self.log.flush_duration() > self.heartbeat_interval;
             if is_slow || self.leader().is_none() {
                 self.positions(None, MEASURE_EVERY.0).await;
-                sleep(MEASURE_EVERY.0).await;
+                sleep(extend(MEASURE_EVERY.0)).await;
             } else if metrics.changed().await.is_err() {
                 return;
             }
         }
     }
 
-    /// The factor by which Raft's timeouts are extended. A voter flushes twice before it acknowledges a new leader.
+    /// The factor by which Raft's timeouts are extended.
     pub(super) fn pace(&self) -> f64 {
+        self.measured_pace().max(slowdown().into())
+    }
+
+    /// The factor that the network and the disks require. A voter flushes twice before it acknowledges a new leader.
+    pub(super) fn measured_pace(&self) -> f64 {
         let delays = self.delays.lock();
         (delays.farthest() + 2 * delays.flush_time).div_duration_f64(self.heartbeat_interval).max(1.0)
     }
@@ -103,9 +113,9 @@ impl Quorum {
         self.lease.mul_f64(self.pace())
     }
 
-    /// Extends a timeout by two round trips to the farthest voter.
+    /// Extends a timeout for a shortage of CPU, and by two round trips to the farthest voter.
     pub(crate) fn with_distance(&self, limit: Duration) -> Duration {
-        limit + 2 * self.delays.lock().farthest()
+        extend(limit) + 2 * self.delays.lock().farthest()
     }
 }
 
