@@ -29,6 +29,21 @@ fn confluent_kafka_loses_a_node_and_no_record() {
 
 #[test]
 #[ignore = "needs Python"]
+fn a_transactional_producer_finds_the_group_coordinator_after_the_old_one_has_stopped() {
+    require(&[Need::Python]);
+    let mut cluster = start_cluster();
+    cluster.tools().create_topic("orders", 3, 3);
+    let mut script = python("confluent_send_offsets.py");
+    script.args([&cluster.bootstrap_servers(), "orders"]);
+    for id in 1..=3 {
+        cluster.node(id).allow_to_end();
+        script.arg(cluster.node(id).process_id().unwrap().to_string());
+    }
+    assert_eq!(succeed(script).trim(), "2");
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn confluents_serializers_write_and_read_all_three_formats() {
     require(&[Need::Python]);
     let registry = RegistryCluster::start(2, &[("group.initial.rebalance.delay.ms", "0")]);

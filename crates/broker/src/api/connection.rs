@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use futures::task::AtomicWaker;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, ResponseBudget};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
@@ -36,12 +37,31 @@ struct ClientConnection {
     last_fetch: Arc<LastFetch>,
     share: Arc<ShareConnection>,
     is_closed: Arc<AtomicBool>,
-    is_redirected: Arc<AtomicBool>,
+    disconnect: Arc<Disconnect>,
     quotas: ConnectionQuotas,
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
     is_near_quota: bool,
     close: CloseSubscription,
+}
+
+/// Closes a connection after its running requests, so that the client looks its brokers up again.
+#[derive(Default)]
+pub struct Disconnect {
+    is_requested: AtomicBool,
+    connection: AtomicWaker,
+}
+
+impl Disconnect {
+    pub(super) fn request(&self) {
+        self.is_requested.store(true, Ordering::Relaxed);
+        self.connection.wake();
+    }
+
+    fn poll(&self, cx: &task::Context<'_>) -> Poll<()> {
+        self.connection.register(cx.waker());
+        if self.is_requested.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending }
+    }
 }
 
 impl Registry {
@@ -73,7 +93,7 @@ impl Dispatcher for Registry {
             last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),
-            is_redirected: Arc::default(),
+            disconnect: Arc::default(),
             quotas: ConnectionQuotas::new(
                 self.state.quotas.clone(),
                 peer.listener == self.state.config.inter_broker_listener,
@@ -118,7 +138,7 @@ impl ClientConnection {
             last_fetch: self.last_fetch.clone(),
             share: self.share.clone(),
             is_closed: self.is_closed.clone(),
-            is_redirected: self.is_redirected.clone(),
+            disconnect: self.disconnect.clone(),
             state: self.state.clone(),
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
@@ -142,7 +162,7 @@ impl ClientConnection {
 
 impl ConnectionDispatcher for ClientConnection {
     fn poll_close(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
-        if self.is_redirected.load(Ordering::Relaxed) {
+        if self.disconnect.poll(cx).is_ready() {
             return Poll::Ready(());
         }
         self.close.poll(cx, &self.state.failover_close, &self.produced)

@@ -8,6 +8,7 @@ use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
 use super::blocked_offsets::BlockedOffsets;
+use super::connection::Disconnect;
 use super::data_path::DataPath;
 use super::failover_close::FailoverClose;
 use super::fetch_sessions::{FetchSessions, LastFetch};
@@ -21,7 +22,7 @@ use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
 use crate::share::{ShareConnection, ShareService};
-use crate::telemetry::ClientMetrics;
+use crate::telemetry::{ClientMetrics, is_librdkafka};
 use raftsman_replica::ReplicaManager;
 
 /// The context passed to every request handler. `S` is the state of the broker or controller that serves the request.
@@ -40,13 +41,16 @@ pub struct Context<S = BrokerState> {
     pub share: Arc<ShareConnection>,
     /// Whether the client has closed the connection.
     pub is_closed: Arc<AtomicBool>,
-    /// Set to close the connection after its running requests, so that the client turns to another broker.
-    pub is_redirected: Arc<AtomicBool>,
+    pub disconnect: Arc<Disconnect>,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
 
 impl Context {
+    pub(super) fn is_librdkafka(&self) -> bool {
+        self.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
+    }
+
     /// Records a completed change in the audit log. `change` returns the description of the change.
     pub(super) fn audit(&self, change: impl FnOnce() -> String) {
         crate::audit::write(&self.caller, "changed", change);

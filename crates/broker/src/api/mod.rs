@@ -26,7 +26,7 @@ mod links;
 mod metadata_lag;
 mod node;
 mod produce_queue;
-mod redirect;
+pub(crate) mod redirect;
 pub mod registry;
 mod security;
 mod share;

@@ -4,11 +4,10 @@
 //! their connections. It first responds to a lookup as well as it can, because the other brokers may know no more.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_net::ResponseFuture;
-use raftsman_replica::Certainty;
+use raftsman_replica::{Certainty, ReplicaManager};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -16,11 +15,11 @@ use tokio::time::sleep;
 use super::{BrokerState, CloseReason, Context};
 
 /// The time that a controller failover, a new connection and a running request each get to finish.
-const GRACE: Duration = Duration::from_secs(1);
+pub const GRACE: Duration = Duration::from_secs(1);
 
 /// What this broker can do for the clients of some partitions. Of several partitions, the highest value applies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Leadership {
+pub enum Leadership {
     #[default]
     None,
     /// No other replica can be elected, so this says nothing about the network.
@@ -28,6 +27,14 @@ pub(super) enum Leadership {
     Lost,
     /// The followers confirm this leader, so the quorum may be down for all brokers.
     Confirmed,
+}
+
+impl Leadership {
+    /// The leadership of all partitions of a broker.
+    pub fn of_all(replicas: &ReplicaManager) -> Leadership {
+        let led = replicas.partitions().into_iter().filter_map(|at| replicas.certainty_without_controller(at));
+        led.map(Leadership::from).max().unwrap_or_default()
+    }
 }
 
 impl From<Certainty> for Leadership {
@@ -41,7 +48,7 @@ impl From<Certainty> for Leadership {
 }
 
 /// The partitions that a client has asked for decide. If the broker leads none of them, all its partitions decide.
-fn must_redirect(requested: Leadership, all: Leadership) -> bool {
+pub fn must_redirect(requested: Leadership, all: Leadership) -> bool {
     let deciding = if requested == Leadership::None { all } else { requested };
     matches!(deciding, Leadership::None | Leadership::Lost)
 }
@@ -113,8 +120,7 @@ async fn assess<F: Future<Output = bool>>(
     state: &BrokerState,
     may_have_controller: impl Fn(BrokerId, Duration) -> F,
 ) -> Option<Leadership> {
-    let led = state.replicas.partitions().into_iter().filter_map(|at| state.replicas.certainty_without_controller(at));
-    let all = led.map(Leadership::from).max().unwrap_or_default();
+    let all = Leadership::of_all(&state.replicas);
     let image = state.metadata.load();
     // A client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
     for id in Vec::from_iter(image.brokers.keys().copied()) {
@@ -142,7 +148,7 @@ impl Context {
     /// Closes the connection after the response to a lookup, if the client must be redirected.
     pub(super) fn redirect_after_lookup(&self, requested: Leadership) {
         if self.must_redirect(requested) && self.peer.connected_at.elapsed() >= GRACE {
-            self.is_redirected.store(true, Ordering::Relaxed);
+            self.disconnect.request();
         }
     }
 }

@@ -15,8 +15,8 @@ pub struct MetadataCache {
     /// The value that [`MetadataCache::quota_generation`] returns, with `None` stored as 0.
     quota_generation: Arc<AtomicU64>,
     publishing: Arc<Mutex<()>>,
-    /// The time at which each currently fenced broker failed. Controlled shutdowns are not recorded.
-    lost_at: Arc<Mutex<HashMap<BrokerId, Instant>>>,
+    /// When each currently fenced broker was fenced, and the state that it had before.
+    fencings: Arc<Mutex<HashMap<BrokerId, (Instant, BrokerState)>>>,
     /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
 }
@@ -34,7 +34,7 @@ impl MetadataCache {
             image: Arc::new(watch::Sender::new(image)),
             quota_generation,
             publishing: Arc::default(),
-            lost_at: Arc::default(),
+            fencings: Arc::default(),
             received: Arc::default(),
         }
     }
@@ -78,7 +78,7 @@ impl MetadataCache {
 
     /// Makes `image` the image that request handlers see.
     pub fn publish(&self, image: Arc<MetadataImage>) {
-        self.note_lost(&image);
+        self.note_fencings(&image);
         let mut other = image;
         // `quota_generation` tells readers that their cached quotas may be stale. Update it under the image's lock, so
         // that a reader that sees the new value also loads the new image. The old image is dropped after the lock is
@@ -91,16 +91,24 @@ impl MetadataCache {
 
     /// Whether the broker was fenced less than `lately` ago, other than by a controlled shutdown.
     pub fn was_lost_within(&self, id: BrokerId, lately: Duration) -> bool {
-        self.lost_at.lock().get(&id).is_some_and(|at| at.elapsed() < lately)
+        self.fencings
+            .lock()
+            .get(&id)
+            .is_some_and(|(at, before)| *before == BrokerState::Unfenced && at.elapsed() < lately)
     }
 
-    fn note_lost(&self, image: &MetadataImage) {
+    /// Whether the broker was fenced less than `lately` ago, for any reason.
+    pub fn was_fenced_within(&self, id: BrokerId, lately: Duration) -> bool {
+        self.fencings.lock().get(&id).is_some_and(|(at, _)| at.elapsed() < lately)
+    }
+
+    fn note_fencings(&self, image: &MetadataImage) {
         let before = self.load();
         let is_fenced = |id: &BrokerId| image.broker(*id).is_some_and(|b| b.state == BrokerState::Fenced);
-        let mut lost_at = self.lost_at.lock();
-        lost_at.retain(|id, _| is_fenced(id));
-        for id in before.brokers.keys().filter(|id| before.is_active(**id) && is_fenced(id)) {
-            lost_at.insert(*id, Instant::now());
+        let mut fencings = self.fencings.lock();
+        fencings.retain(|id, _| is_fenced(id));
+        for broker in before.brokers.values().filter(|b| b.state != BrokerState::Fenced && is_fenced(&b.id)) {
+            fencings.insert(broker.id, (Instant::now(), broker.state));
         }
     }
 

@@ -10,6 +10,7 @@
 //! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`,
 //! `loader`.
 
+mod announced_commits;
 mod batches;
 mod coordinator_log;
 mod incident_log;

@@ -14,6 +14,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
+use super::announced_commits::AnnouncedCommits;
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
 use super::{CoordinatorService, MarkerWriter, RequestContext, timer};
@@ -40,6 +41,7 @@ pub struct TransactionService {
     elsewhere: Arc<Batches<AddPartitions>>,
     /// Held while `__transaction_state` is being created, so that only one creation request is sent.
     creation: Arc<Mutex<Option<Instant>>>,
+    pub(crate) announced_commits: AnnouncedCommits,
 }
 
 /// Totals over the transactions that a broker coordinates.
@@ -80,7 +82,15 @@ impl TransactionService {
         let runtime = Runtime::new(shell, Arc::new(replicas), machine, shared, Arc::new(SystemClock::start()));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         let elsewhere = Batches::new(peers.clone(), tokio);
-        TransactionService { runtime, own_id, peers, markers, elsewhere, creation: Arc::default() }
+        TransactionService {
+            runtime,
+            own_id,
+            peers,
+            markers,
+            elsewhere,
+            creation: Arc::default(),
+            announced_commits: AnnouncedCommits::default(),
+        }
     }
 
     pub fn markers(&self) -> &MarkerWriter {
@@ -107,6 +117,7 @@ impl TransactionService {
     /// of returning an error, because a client's retry backoff would take longer.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let Some(id) = request.transactional_id() else { return request.rejection(ErrorCode::InvalidRequest) };
+        self.announced_commits.on_request(request);
         self.runtime.wait_for_shard(id).await;
         let response = match self.runtime.driver_of(id) {
             Ok(driver) => self.runtime.ask(&driver, request_context, request, Some(RESPONSE_TIMEOUT)).await,

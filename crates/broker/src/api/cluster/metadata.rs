@@ -76,7 +76,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
     let cluster_authorized_operations =
         if request.include_cluster_authorized_operations { ctx.cluster_operations() } else { i32::MIN };
     Ok(MetadataResponse {
-        brokers: brokers(ctx, &view),
+        brokers: brokers(ctx, &view, !named.is_empty()),
         cluster_id: image.cluster_id.as_deref().map(Str::copy_from),
         controller_id: view.admin_target().0,
         topics,
@@ -100,15 +100,18 @@ fn may_create(ctx: &Context, name: &str) -> bool {
     ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
-/// Lists the live brokers, and those that failed within `LISTED_AFTER_LOSS`.
+/// Lists the live brokers. librdkafka also gets those that were fenced within `LISTED_AFTER_LOSS`.
 ///
-/// If a failed broker were omitted immediately, librdkafka would remove the broker while still moving its partitions to
-/// new leaders. That stalls those partitions for almost a second. After a controlled shutdown a broker is omitted
-/// immediately, because its leaderships have already moved.
-fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker> {
-    let just_lost = |id| ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS);
+/// librdkafka discards an omitted broker while its partitions and transactions still refer to it, which stalls them for
+/// about a second. Its admin client contacts every listed broker, so a stopped broker is listed only if the request
+/// names topics. Java's share consumer needs the opposite: it stays with a failed leader until that is omitted.
+fn brokers(ctx: &Context, view: &ClusterView<'_>, names_topics: bool) -> Vec<MetadataResponseBroker> {
+    let is_recent = |id| match names_topics {
+        true => ctx.state.metadata.was_fenced_within(id, LISTED_AFTER_LOSS),
+        false => ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS),
+    };
     view.brokers()
-        .chain(view.fenced_brokers().filter(|(broker, _)| just_lost(broker.id)))
+        .chain(view.fenced_brokers().filter(|(broker, _)| ctx.is_librdkafka() && is_recent(broker.id)))
         .map(|(broker, endpoint)| MetadataResponseBroker {
             node_id: broker.id.0,
             host: Str::copy_from(&endpoint.host),
@@ -118,7 +121,7 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker>
         .collect()
 }
 
-/// How long a broker stays in the broker list of Metadata responses after it has failed (see `brokers` for the reason).
+/// How long a broker stays in the broker list of Metadata responses after it was fenced (see `brokers` for the reason).
 /// During that time it is not reported as any partition's leader.
 pub(in crate::api) const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 

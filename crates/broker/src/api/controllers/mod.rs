@@ -89,7 +89,7 @@ impl ConnectionDispatcher for ClientConnection {
             last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),
-            is_redirected: Arc::default(),
+            disconnect: Arc::default(),
             quotas: CallerQuotas::default(),
             state: self.node.clone(),
         });

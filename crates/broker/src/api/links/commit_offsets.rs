@@ -77,7 +77,7 @@ pub async fn handle(
         last_fetch: ctx.last_fetch.clone(),
         share: ctx.share.clone(),
         is_closed: ctx.is_closed.clone(),
-        is_redirected: ctx.is_redirected.clone(),
+        disconnect: ctx.disconnect.clone(),
         quotas: CallerQuotas::default(),
         state: ctx.state.clone(),
     };

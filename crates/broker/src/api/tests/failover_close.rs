@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_metadata::BrokerState::{self, ControlledShutdown, Fenced, Unfenced};
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
-use raftsman_protocol::messages::metadata::MetadataRequest;
+use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{BrokerId, LeaderEpoch, ProducerEpoch, ProducerId};
 use tokio::task::yield_now;
@@ -90,4 +90,26 @@ async fn only_a_lasting_silent_failure_closes_connections() {
         assert_eq!(notifies(brokers, states, is_silent).await, expected, "{case}");
     });
     join_all(checks).await;
+}
+
+#[tokio::test]
+async fn only_librdkafka_sees_a_broker_that_has_just_been_fenced() {
+    for (software, before, topics, is_listed) in [
+        ("librdkafka", Unfenced, 0, true),
+        ("librdkafka", ControlledShutdown, 1, true),
+        ("librdkafka", ControlledShutdown, 0, false),
+        ("apache-kafka-java", Unfenced, 1, false),
+    ] {
+        let sole = connect(software).await;
+        let mut image = MetadataImage::clone(&sole.broker.state.metadata.load());
+        for state in [before, Fenced] {
+            let other = BrokerRegistration { id: BrokerId(7), state, ..(*image.brokers[&BrokerId(1)]).clone() };
+            image.brokers.insert(other.id, Arc::new(other));
+            sole.broker.state.metadata.publish(Arc::new(image.clone()));
+        }
+        let topic = MetadataRequestTopic { name: Some("orders".into()), ..Default::default() };
+        let request = MetadataRequest { topics: Some(vec![topic; topics]), ..Default::default() };
+        let brokers = sole.broker.ask(&request, 12).await.unwrap().brokers;
+        assert_eq!(brokers.iter().any(|it| it.node_id == 7), is_listed, "{software}, {before:?}, {topics} topics");
+    }
 }

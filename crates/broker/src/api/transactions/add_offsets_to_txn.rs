@@ -25,10 +25,15 @@ pub async fn handle(
     request: AddOffsetsToTxnRequest,
     version: i16,
 ) -> Result<AddOffsetsToTxnResponse, CloseReason> {
-    let error = match add(ctx, request, version).await? {
-        Ok(()) => ErrorCode::None,
-        Err(error) => error,
-    };
+    let producer = ProducerId(request.producer_id);
+    let error = add(ctx, request, version).await?.err().unwrap_or(ErrorCode::None);
+    if error == ErrorCode::None && ctx.is_librdkafka() && ctx.state.config.failover_close {
+        let disconnect = ctx.disconnect.clone();
+        ctx.state.transactions.announced_commits.watch(producer, move || {
+            tracing::debug!(%producer, "no TxnOffsetCommit has followed AddOffsetsToTxn: closing the connection");
+            disconnect.request();
+        });
+    }
     let error_code = known_error(error.code(), version, FENCED_FROM, ABORTABLE_FROM);
     Ok(AddOffsetsToTxnResponse { error_code, ..Default::default() })
 }
