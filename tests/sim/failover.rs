@@ -43,6 +43,11 @@ fn writes_continue_beside_a_cut_link() {
 }
 
 #[test]
+fn clients_leave_a_broker_that_is_cut_from_the_active_controller() {
+    check_one(3, false, "CutPair:1:2");
+}
+
+#[test]
 fn an_unreachable_broker_loses_its_leaderships() {
     check_one(3, false, "UnreachableBroker:2:2");
 }

@@ -12,6 +12,7 @@ mod link;
 mod markers;
 mod metadata;
 mod peers;
+mod redirect;
 mod repair;
 mod requests;
 mod share_states;
@@ -41,6 +42,7 @@ use self::lifecycle::Lifecycle;
 use self::link::ControllerOutbox;
 use self::markers::MarkerWrites;
 use self::peers::Peers;
+use self::redirect::Redirect;
 use self::repair::RepairWork;
 use self::requests::PendingProduce;
 use self::share_states::ShareStates;
@@ -144,6 +146,7 @@ pub(crate) struct BrokerProcess {
     joins: Joins,
     markers: MarkerWrites,
     peers: Peers,
+    redirect: Redirect,
     repair: RepairWork,
     drain_is_due: bool,
     publish_is_due: bool,
@@ -195,6 +198,7 @@ impl BrokerProcess {
             joins: Joins::default(),
             markers: MarkerWrites::default(),
             peers: Peers::default(),
+            redirect: Redirect::default(),
             repair: RepairWork::default(),
             drain_is_due: false,
             publish_is_due: false,
@@ -262,6 +266,7 @@ impl BrokerProcess {
             NodeTimer::Housekeeping => {
                 self.replicas.run_housekeeping();
                 self.report_directories(env);
+                self.probe_alternatives(env);
                 self.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
             }
             NodeTimer::Flushed if self.stalled || self.flushes.is_empty() => {}

@@ -21,6 +21,8 @@ pub(super) enum PeerPurpose {
     Markers(u64),
     /// Reads batches that a corrupt replica lacks.
     Repair(u64),
+    /// Asks whether the broker has a controller.
+    Probe,
 }
 
 /// Requests to other brokers, each over a connection of its own. In the product requests to one
@@ -61,7 +63,14 @@ impl BrokerProcess {
             }
             EndEvent::Frame(Frame::Response { response, .. }) => self.end_peer(connection, Some(response), env),
             EndEvent::Frame(_) => {}
-            EndEvent::NotConnected { .. } | EndEvent::Closed => self.end_peer(connection, None, env),
+            EndEvent::NotConnected { rejected: false } => self.end_peer(connection, None, env),
+            EndEvent::NotConnected { rejected: true } | EndEvent::Closed => {
+                let open = self.peers.open.get(&connection).map(|(purpose, peer, _)| (*purpose, *peer));
+                self.end_peer(connection, None, env);
+                if let Some((PeerPurpose::Probe, stopped)) = open {
+                    self.redirect.on_probe_result(stopped, false);
+                }
+            }
         }
     }
 
@@ -75,6 +84,10 @@ impl BrokerProcess {
         let Some((purpose, peer, _)) = self.peers.open.remove(&connection) else { return };
         env.close(connection, self.me());
         match (purpose, response) {
+            (PeerPurpose::Probe, Some(ClientResponse::Metadata(view))) => {
+                self.redirect.on_probe_result(peer, !view.is_stale);
+            }
+            (PeerPurpose::Probe, _) => self.redirect.on_probe_result(peer, true),
             (PeerPurpose::Repair(id), response) => self.repair.on_range_response(id, response),
             (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => self.joined(join, Some(*reply), env),
             (PeerPurpose::Join(join), _) => self.joined(join, None, env),

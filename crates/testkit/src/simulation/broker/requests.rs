@@ -3,7 +3,9 @@ use std::sync::Arc;
 use raftsman_controller::decide::{Reply, Request};
 use raftsman_records::BatchHeader;
 use raftsman_replica::sim::{CommitState, CommitWait};
-use raftsman_replica::{Acks, AppendOrigin, Appended, FetchRead, Isolation, TransactionStatus, TransactionalBatch};
+use raftsman_replica::{
+    Acks, AppendOrigin, Appended, Certainty, FetchRead, Isolation, TransactionStatus, TransactionalBatch,
+};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::asks::{AskFailure, AskPurpose};
@@ -48,8 +50,19 @@ impl BrokerProcess {
         if self.held.is_empty() || self.replicas.is_listening() {
             return;
         }
-        for (connection, correlation, request) in std::mem::take(&mut self.held) {
+        // A redirect drops the later requests of its connection.
+        while !self.held.is_empty() {
+            let (connection, correlation, request) = self.held.remove(0);
+            let is_lookup = matches!(
+                request,
+                ClientRequest::Metadata
+                    | ClientRequest::FindCoordinator(_)
+                    | ClientRequest::FindTransactionCoordinator(_)
+            );
             self.client_asks(connection, correlation, request, env);
+            if is_lookup {
+                self.redirect_after_lookup(connection, env);
+            }
         }
     }
 
@@ -131,11 +144,17 @@ impl BrokerProcess {
     }
 
     fn cluster_view(&self) -> ClusterView {
-        let image = &self.published;
+        let (image, replicas) = (&self.published, self.replicas.manager());
         let partitions = |topic: &raftsman_metadata::TopicImage| {
-            topic.partitions.iter().map(|(index, state)| (*index, state.leader, state.leader_epoch)).collect()
+            let views = topic.partitions.iter().map(|(&partition, state)| {
+                let at = TopicIdPartition { topic_id: topic.id, partition };
+                let is_lost = replicas.certainty_without_controller(at) == Some(Certainty::Lost);
+                (partition, state.leader.filter(|_| !is_lost), state.leader_epoch)
+            });
+            views.collect()
         };
         ClusterView {
+            is_stale: !replicas.is_in_contact(),
             brokers: image.brokers.keys().map(|id| id.0).collect(),
             topics: image.topics.values().map(|t| (Arc::clone(&t.name), t.id, partitions(t))).collect(),
         }

@@ -21,6 +21,8 @@ pub(super) struct ClientConnections {
     /// The newest leader of each partition that any broker has named.
     leaders: BTreeMap<TopicIdPartition, (LeaderEpoch, Option<BrokerId>)>,
     metadata: Option<u64>,
+    /// The broker that got the last request.
+    last_used: Option<i32>,
 }
 
 /// What an event on a connection means for the client.
@@ -48,6 +50,7 @@ impl ClientConnections {
             view: ClusterView::default(),
             leaders: BTreeMap::new(),
             metadata: None,
+            last_used: None,
         }
     }
 
@@ -76,6 +79,7 @@ impl ClientConnections {
         env: &mut Environment,
     ) -> Option<u64> {
         let connection = self.connected(broker, env)?;
+        self.last_used = Some(broker);
         let correlation = env.next_number();
         let expects_response = !matches!(request, ClientRequest::Produce { acks: raftsman_replica::Acks::None, .. });
         env.send(connection, self.end(), Frame::Request { correlation, request });
@@ -103,14 +107,15 @@ impl ClientConnections {
         }
     }
 
-    /// Requests metadata from some broker, unless such a request is open.
+    /// Requests metadata, unless such a request is open. Like a real client, stays with one broker while it is connected.
     pub fn refresh(&mut self, env: &mut Environment) {
         if self.metadata.is_some_and(|correlation| self.asked.contains_key(&correlation)) {
             return;
         }
         let standing: Vec<i32> = self.connections.iter().filter(|(_, (_, up))| *up).map(|(id, _)| *id).collect();
         let any = env.between(1, self.brokers as u64 + 1) as i32;
-        let broker = if env.one_in(3) { any } else { env.choose(&standing).copied().unwrap_or(any) };
+        let last_used = self.last_used.filter(|broker| standing.contains(broker));
+        let broker = last_used.or_else(|| env.choose(&standing).copied()).unwrap_or(any);
         self.metadata = self.ask(broker, ClientRequest::Metadata, Duration::from_millis(1000), env);
     }
 

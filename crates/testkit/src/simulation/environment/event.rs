@@ -326,6 +326,8 @@ pub(crate) type PartitionView = (i32, Option<BrokerId>, LeaderEpoch);
 /// The topics as a broker shows them to clients.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ClusterView {
+    /// Whether the broker has no controller.
+    pub is_stale: bool,
     pub brokers: Vec<i32>,
     /// Name, id and partitions.
     pub topics: Vec<(Arc<str>, TopicId, Vec<PartitionView>)>,
