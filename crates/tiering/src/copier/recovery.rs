@@ -39,6 +39,8 @@ impl<L: Leader> Round<'_, L> {
             }
         }
         self.copier.has_searched = true;
+        // A gap follows failed uploads, which may have taken effect after the last scan for orphans.
+        self.copier.has_orphans_since.get_or_insert(self.leader.now());
         Ok(false)
     }
 

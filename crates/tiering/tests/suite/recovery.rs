@@ -98,3 +98,17 @@ fn an_unknown_object_without_a_writer_id_is_kept() {
     leader.after(&mut leader.copier(2), |_| ()).unwrap();
     assert_eq!(keys.map(|key| leader.keys(".manifest").contains(&key)), [true, false]);
 }
+
+#[test]
+fn an_upload_that_arrived_late_is_deleted_after_a_gap_in_the_backup() {
+    let leader = ListLeader::default();
+    let mut copier = leader.copier(1);
+    leader.after(&mut copier, |state| (state.is_untiered, state.has_backups, state.end) = (true, true, 2)).unwrap();
+    let late = prefix().key("0-1-7-1-9-42.meta");
+    at_once(leader.put(&late, Vec::new())).unwrap();
+    leader.after(&mut copier, |_| ()).unwrap();
+    assert!(leader.keys(".meta").contains(&late), "the prefix is not listed without a reason");
+    leader.after(&mut copier, |state| (state.start, state.end) = (3, 4)).unwrap();
+    leader.after(&mut copier, |_| ()).unwrap();
+    assert!(!leader.keys(".meta").contains(&late));
+}
