@@ -4,6 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, Protection, WAIT_TIMEOUT, raftsman_binary, wait_until};
+use serde_json::{Value, json};
 
 pub const AUTHORIZER: [(&str, &str); 2] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -128,4 +129,48 @@ fn missing_permissions_are_named() {
     raftsman(&alice, "export --only acls,quotas", "").expect(0, "default-user: true");
     let acl = "acls: [{principal: 'User:bob', topic: orders, operations: Read}]";
     raftsman(&alice, "apply -", acl).expect(1, "changing ACLs needs Alter on the cluster\nNothing was changed.");
+
+    cluster.allow(Protection::USER, &["--cluster", "--operation", "Alter"]);
+    raftsman(&alice, "apply - --prune --allow-access-loss --dry-run", acl).expect(3, "the plan locks you out");
+    raftsman(&alice, "apply - --prune --allow-access-loss", acl)
+        .expect(1, "add --allow-lockout.\nNothing was changed.");
+    raftsman(&alice, "apply - --prune --allow-access-loss --allow-lockout", acl).expect(0, "Applied");
+}
+
+#[test]
+fn teams_apply_and_export_their_own_files() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &AUTHORIZER));
+    let directory = tempfile::tempdir().unwrap();
+    let teams = directory.path();
+    let run = |words: &str| raftsman(&cluster.access(), &words.replace("DIR", teams.to_str().unwrap()), "");
+    let report = |words, code| serde_json::from_str::<Value>(&run(words).expect(code, "")).unwrap();
+    let file = "topics: [{name: TEAM-log, config: {retention.ms: 7d, retention.bytes: 1GB}}]
+acls:
+- {principal: 'User:*', topic: TEAM-log, permission: deny, operations: Delete}
+- {principal: 'User:TEAM', topic: TEAM-log, operations: Read}
+quotas: [{user: TEAM, config: {producer_byte_rate: 1MiB}}]";
+    let write = |path, team| std::fs::write(teams.join(path), file.replace("TEAM", team)).unwrap();
+    std::fs::create_dir(teams.join("more")).unwrap();
+    std::os::unix::fs::symlink(teams, teams.join("more/cycle")).unwrap();
+    write(".hidden.yaml", "shop");
+    write("shop.yaml.orig", "shop");
+    run("apply DIR").expect(1, "has no .yaml");
+    write("shop.yaml", "shop");
+    write("more/bank.YML", "bank");
+
+    let rejected = report("apply DIR --json", 1);
+    assert_eq!([&rejected["status"], &rejected["missing_flags"]], [&json!("rejected"), &json!(["--allow-new-denies"])]);
+    assert_eq!(rejected["changes"][0]["config"], json!({"retention.bytes": "1000000000", "retention.ms": "604800000"}));
+    assert_eq!(report("apply DIR/shop.yaml --allow-new-denies --json", 0)["status"], "applied");
+    run("apply DIR/more/bank.YML --allow-new-denies").expect(0, "keeping ACL deny User:* Delete on topic shop-log");
+    run("apply DIR DIR/shop.yaml --prune").expect(0, "the cluster matches");
+    run("apply DIR/shop.yaml --prune --allow-new-denies").expect(1, "add --allow-access-loss.");
+    run("apply DIR/shop.yaml --prune --dry-run").expect(3, "deletes no topics, and the file omits bank-log");
+    run("apply DIR DIR/.hidden.yaml").expect(1, ".hidden.yaml:1: topic shop-log is already declared in");
+
+    let part = run("export --topics shop-.* --principals shop").expect(0, "producer_byte_rate: 1048576");
+    assert!(part.contains("name: shop-log") && part.contains("User:shop") && !part.contains("bank"), "{part}");
+    raftsman(&cluster.access(), "apply -", &part).expect(0, "No changes");
+    assert!(!run("export --only topics --exclude-topics shop-.*").expect(0, "bank-log").contains("shop"));
+    run("export --topics shop-*").expect(1, "--topics matches nothing");
 }

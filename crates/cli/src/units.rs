@@ -4,27 +4,7 @@ pub use raftsman_types::{size, span};
 
 /// Reads `50000000`, `50MB`, `50 MiB/s` and the like as bytes per second.
 pub fn rate(text: &str) -> Result<i64, String> {
-    const UNITS: [(&str, f64); 10] = [
-        ("", 1.0),
-        ("b", 1.0),
-        ("k", 1e3),
-        ("kb", 1e3),
-        ("kib", 1024.0),
-        ("m", 1e6),
-        ("mb", 1e6),
-        ("mib", 1_048_576.0),
-        ("g", 1e9),
-        ("gb", 1e9),
-    ];
-    let lower = text.trim().to_ascii_lowercase().replace(['_', '\''], "");
-    let lower = lower.strip_suffix("/s").unwrap_or(&lower);
-    let (number, unit) = lower.split_at(lower.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(lower.len()));
-    let factor = UNITS.iter().find(|(name, _)| *name == unit.trim()).map(|(_, factor)| *factor);
-    let bytes = number.trim().parse::<f64>().ok().zip(factor).map(|(number, factor)| number * factor);
-    // A rate of 0 would never let a move end.
-    bytes
-        .filter(|bytes| (1.0..1e15).contains(bytes))
-        .map(|bytes| bytes as i64)
+    raftsman_tools::units::bytes_per_second(text)
         .ok_or_else(|| "expected bytes per second, like 50000000 or 50MB".to_owned())
 }
 

@@ -39,6 +39,7 @@ mod streams_groups;
 mod streams_reset;
 mod topics;
 mod transactions;
+pub mod units;
 mod verifiable;
 
 use std::process::ExitCode;

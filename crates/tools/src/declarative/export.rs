@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use raftsman_client::Client;
 use raftsman_types::{CollectMap, listed};
 
+use super::filter::Filter;
 use super::read::{Reader, choose_broker};
 use super::render::render;
 use super::spec::{Spec, Subject, Topic};
@@ -20,9 +21,12 @@ use crate::output::complain;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Internal topics, default values and the throttles of reassignments are left out.
+With --topics, --groups or --principals, so are the other sections, unless --only names them.
 
 Examples:
   raftsman export > cluster.yaml
+  raftsman export --topics 'shop-.*' --principals shop > teams/shop.yaml
+  raftsman export --exclude-topics '.*-(changelog|repartition)'
   raftsman export --only topics,groups -b kafka1:9092 | raftsman apply - -b raftsman1:9092")]
 pub struct Arguments {
     /// Export only these sections.
@@ -31,8 +35,25 @@ pub struct Arguments {
     /// If something cannot be read, print the rest instead of failing.
     #[arg(long)]
     allow_incomplete: bool,
+    #[command(flatten, next_help_heading = "Filter")]
+    filter: Filter,
     #[command(flatten, next_help_heading = "Connection")]
     cluster: ClusterArguments,
+}
+
+impl Arguments {
+    fn has_section(&self, section: Section) -> bool {
+        let patterns = match section {
+            Section::Topics => &self.filter.topics,
+            Section::Groups => &self.filter.groups,
+            Section::Acls | Section::Quotas => &self.filter.principals,
+        };
+        if self.only.is_empty() {
+            !patterns.is_empty() || !self.filter.selects_names()
+        } else {
+            self.only.contains(&section)
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -45,7 +66,7 @@ enum Section {
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let target = arguments.cluster.resolve()?;
-    let (spec, gaps) = block_on(async { read(&choose_broker(&target.admin().await?).await?, &arguments.only).await })?;
+    let (spec, gaps) = block_on(async { read(&choose_broker(&target.admin().await?).await?, arguments).await })?;
     let gaps = Vec::from_iter(gaps.iter().map(|gap| printable(gap)));
     if !gaps.is_empty() && !arguments.allow_incomplete {
         return Err(Failure::Message(format!(
@@ -54,7 +75,10 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         )));
     }
     gaps.iter().for_each(|gap| complain!("WARN the export is incomplete: {gap}"));
-    if spec == Spec::default() {
+    for flag in arguments.filter.unmatched(&spec) {
+        complain!("WARN {flag} matches nothing. It takes a regular expression for the whole name, such as 'shop-.*'");
+    }
+    if spec == Spec::default() || (arguments.filter.selects_names() && !spec.has_entries()) {
         return Err(Failure::Message("No section could be exported.".to_owned()));
     }
     let text = String::from_iter(gaps.iter().map(|gap| format!("# Incomplete: {gap}\n"))) + &render(&spec);
@@ -65,19 +89,20 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
 
 /// Returns the sections, and what they lack. A section of which nothing could be read is left out instead of empty, so
 /// that `apply --prune` does not touch it.
-async fn read(client: &Client, only: &[Section]) -> Result<(Spec, Vec<String>), Failure> {
-    let is_wanted = |section| only.is_empty() || only.contains(&section);
+async fn read(client: &Client, arguments: &Arguments) -> Result<(Spec, Vec<String>), Failure> {
     let mut reader = Reader::new(client);
     let mut complete = Vec::new();
-    for section in Section::value_variants().iter().copied().filter(|section| is_wanted(*section)) {
+    for section in Section::value_variants().iter().copied().filter(|section| arguments.has_section(*section)) {
         let earlier_gaps = reader.gaps.len();
         match section {
             Section::Topics => {
-                let names = reader.list_topics().await?;
+                let mut names = reader.list_topics().await?;
+                names.retain(|name| arguments.filter.has_topic(name));
                 reader.read_topics(&names, &|_, factors| factors.iter().any(|factor| *factor > 1)).await?;
             }
             Section::Groups => {
-                let names = reader.list_groups().await?;
+                let mut names = reader.list_groups().await?;
+                names.retain(|name| arguments.filter.has_group(name));
                 reader.read_groups(&names).await?;
             }
             Section::Acls => reader.read_acls().await?,
@@ -85,7 +110,8 @@ async fn read(client: &Client, only: &[Section]) -> Result<(Spec, Vec<String>), 
         }
         complete.extend((reader.gaps.len() == earlier_gaps).then_some(section));
     }
-    let Reader { state, mut gaps, .. } = reader;
+    let Reader { mut state, mut gaps, .. } = reader;
+    arguments.filter.retain_principals(&mut state);
     if complete.contains(&Section::Acls) && state.acls.is_none() {
         complain!("WARN the cluster has no authorizer, so the file has no acls");
     }

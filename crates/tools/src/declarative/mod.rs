@@ -1,18 +1,22 @@
 //! `raftsman apply` and `raftsman export`: topics, group settings, ACLs and quotas as a YAML file.
 //!
-//! A file becomes a `Spec` (`yaml`, `parse`), and a cluster becomes a `State` (`read`). `plan` compares the two without
-//! I/O, and `execute` sends the changes. `render` is the inverse of `parse`.
+//! Files become a `Spec` (`source`, `yaml`, `parse`), and a cluster becomes a `State` (`read`). `plan` compares the two
+//! without I/O, and `execute` sends the changes. `render` is the inverse of `parse`.
 //!
-//! Reading order: `spec`, `state`, `plan`, `risk`, then [`apply`] and [`export`].
+//! Reading order: `spec`, `state`, `plan`, `risk`, `lockout`, then [`apply`] and [`export`].
 
 pub mod apply;
 mod execute;
 pub mod export;
+mod filter;
+mod lockout;
 mod parse;
 mod plan;
 mod read;
 mod render;
+mod report;
 mod risk;
+mod source;
 mod spec;
 mod state;
 #[cfg(test)]

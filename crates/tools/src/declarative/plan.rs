@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use raftsman_client::QuotaEntity;
-use raftsman_metadata::{Acl, Mirror, Operation, PatternType, ResourceType};
+use raftsman_metadata::{Acl, Mirror, Operation, PatternType, Permission, ResourceType};
 use raftsman_types::{listed, validate_topic_name};
 
-use super::risk::{self, Protected, Risk};
-use super::spec::{Problem, Settings, Spec, Subject, Topic};
+use super::risk::{self, Flag, Protected, Risk};
+use super::spec::{ANY_USER, Problem, Settings, Spec, Subject, Topic};
 use super::state::{Config, State, TopicState};
 use super::values::{Scope, is_throttle};
 use crate::dialog::printable;
@@ -20,6 +20,8 @@ pub struct Plan {
     /// Differences that `apply` cannot remove.
     pub problems: Vec<Problem>,
     pub warnings: Vec<String>,
+    /// The flag that the plan as a whole needs, because it locks the caller out.
+    pub lockout: Option<Flag>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +95,10 @@ pub fn plan(spec: &Spec, state: &State, prunes: bool) -> Plan {
         plan.warn_of_quotas(quotas, state, prunes);
     }
     match (&spec.acls, &state.acls) {
-        (Some(wanted), Some(present)) => plan.acls(wanted, present, state.allows_everyone, prunes),
+        (Some(wanted), Some(present)) => {
+            plan.add_acls(wanted, present, state.allows_everyone);
+            plan.remove_acls(spec, present.difference(wanted), prunes);
+        }
         (Some(wanted), None) => {
             let message = "the cluster has no authorizer. Set authorizer.class.name on all nodes, or remove the ACLs";
             wanted.first().into_iter().for_each(|acl| plan.reject(&Subject::Acl(acl.clone()), "acls", message.into()));
@@ -192,10 +197,10 @@ impl Plan {
                 let message = format!("{name} is sensitive, so it cannot be compared. Set it with kafka-configs");
                 self.reject(subject, name, message);
             } else if !before.zip(after).is_some_and(|(before, after)| scope.is_same(name, before, after)) {
-                let [old, new] = [before, after].map(|value| value.or(default).map(String::as_str));
+                let risk = risk::of_setting(scope, name, present, after.map(String::as_str));
                 let [before, after, default] = [before, after, default].map(Option::<&String>::cloned);
                 let action = Action::Set { name: name.clone(), before, after, default };
-                self.changes.push(Change { subject: subject.clone(), action, risk: risk::of_setting(name, old, new) });
+                self.changes.push(Change { subject: subject.clone(), action, risk });
             }
         }
     }
@@ -209,28 +214,42 @@ impl Plan {
             }
         }
         let others = state.quotas.keys().filter(|entity| !wanted.contains_key(*entity)).count();
-        if others > 0 && !prunes {
-            self.warnings.push(format!("keeping {} that the file omits; see --prune", count(others, "quota")));
+        if others > 0 {
+            let others = count(others, "quota");
+            self.warnings.push(match prunes {
+                true => format!("--prune removes {others} that the file omits"),
+                false => format!("keeping {others} that the file omits; see --prune"),
+            });
         }
     }
 
-    fn acls(&mut self, wanted: &BTreeSet<Acl>, present: &BTreeSet<Acl>, allows_everyone: Option<bool>, prunes: bool) {
+    fn add_acls(&mut self, wanted: &BTreeSet<Acl>, present: &BTreeSet<Acl>, allows_everyone: Option<bool>) {
         let protected = Protected::by(present);
-        for acl in wanted.difference(present) {
+        for acl in wanted {
             let subject = Subject::Acl(acl.clone());
             self.warnings.extend(why_ineffective(acl).map(|reason| format!("{subject} has no effect: {reason}")));
-            let risk = risk::of_new_acl(acl, &protected, allows_everyone);
-            self.changes.push(Change { subject, action: Action::CreateAcl, risk });
+            if !present.contains(acl) {
+                let risk = risk::of_new_acl(acl, &protected, allows_everyone);
+                self.changes.push(Change { subject, action: Action::CreateAcl, risk });
+            }
         }
+    }
+
+    fn remove_acls<'a>(&mut self, spec: &Spec, omitted: impl Iterator<Item = &'a Acl>, prunes: bool) {
         let mut principals = BTreeSet::new();
-        principals.extend(wanted.iter().map(|acl| &acl.principal));
+        principals.extend(spec.acls.iter().flatten().map(|acl| &acl.principal));
+        let resources = named_resources(spec);
         let mut others = 0;
-        for acl in present.difference(wanted) {
-            if prunes || principals.contains(&acl.principal) {
-                let risk = Some(risk::of_removed_acl(acl));
-                self.changes.push(Change { subject: Subject::Acl(acl.clone()), action: Action::DeleteAcl, risk });
-            } else {
+        for acl in omitted {
+            let subject = Subject::Acl(acl.clone());
+            // All teams share this principal, so its DENY belongs to the team that has the resource.
+            let is_shared = &*acl.principal == ANY_USER && acl.permission == Permission::Deny;
+            if !prunes && !principals.contains(&acl.principal) {
                 others += 1;
+            } else if !prunes && is_shared && !resources.contains(&(acl.resource_type, &*acl.name)) {
+                self.warnings.push(format!("keeping {subject}, because the file does not name that resource"));
+            } else {
+                self.changes.push(Change { subject, action: Action::DeleteAcl, risk: Some(risk::of_removed_acl(acl)) });
             }
         }
         if others > 0 {
@@ -238,6 +257,14 @@ impl Plan {
                 .push(format!("keeping {} of principals that the file omits; see --prune", count(others, "ACL")));
         }
     }
+}
+
+fn named_resources(spec: &Spec) -> BTreeSet<(ResourceType, &str)> {
+    let mut resources = BTreeSet::new();
+    resources.extend(spec.acls.iter().flatten().map(|acl| (acl.resource_type, &*acl.name)));
+    resources.extend(spec.topics.iter().flatten().map(|(name, _)| (ResourceType::Topic, name.as_str())));
+    resources.extend(spec.groups.iter().flatten().map(|(name, _)| (ResourceType::Group, name.as_str())));
+    resources
 }
 
 /// Brokers accept these ACLs, so an exported file may have them, but they match no request.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_client::{
-    AclCreation, Client, ClientError, ConfigResource, DeleteAclsFilter, Lane, ResourceKind, link_status,
+    AclCreation, Client, ClientError, ConfigEntry, ConfigResource, DeleteAclsFilter, Lane, ResourceKind, link_status,
 };
 use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use raftsman_protocol::EncodeError;
@@ -13,7 +13,7 @@ use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
 use super::spec::{Spec, Topic, is_internal};
-use super::state::{Config, State, TopicState};
+use super::state::{Config, Identity, State, TopicState};
 use super::values::{Scope, boolean, is_throttle, normalize_entity};
 use crate::failure::Failure;
 
@@ -79,7 +79,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads only what the plan for `spec` depends on, so that the user needs no further permissions.
-    pub async fn read_for(client: &Client, spec: &Spec, prunes: bool) -> Result<State, Failure> {
+    pub async fn read_for(client: &'a Client, spec: &Spec, prunes: bool) -> Result<Reader<'a>, Failure> {
         let mut reader = Reader::new(client);
         if let Some(topics) = &spec.topics {
             reader.read_declared_topics(topics).await?;
@@ -93,13 +93,27 @@ impl<'a> Reader<'a> {
         if let Some(acls) = spec.acls.as_ref().filter(|acls| prunes || !acls.is_empty()) {
             reader.read_acls().await?;
             if reader.state.acls.as_ref().is_some_and(|present| !acls.is_subset(present)) {
-                reader.state.allows_everyone = allows_everyone(client).await;
+                reader.state.allows_everyone = broker_settings(client).await.and_then(|it| allows_everyone(&it));
             }
         }
         if spec.quotas.as_ref().is_some_and(|quotas| prunes || !quotas.is_empty()) {
             reader.read_quotas().await?;
         }
-        if reader.gaps.is_empty() { Ok(reader.state) } else { Err(Failure::Message(reader.gaps.join("\n"))) }
+        Ok(reader)
+    }
+
+    pub async fn read_identity(&self) -> Result<Identity, Failure> {
+        let security = &self.client.options().security;
+        let principal = match security.auth() {
+            Some(credentials) => credentials.user_name().map(|name| format!("User:{name}")),
+            None => security.tls().is_none().then(|| "User:ANONYMOUS".to_owned()),
+        };
+        let settings = broker_settings(self.client).await;
+        let is_exempt = match self.may_describe_any_topic().await? {
+            true => settings.as_deref().and_then(|settings| is_exempt(settings, principal.as_deref())),
+            false => Some(false),
+        };
+        Ok(Identity { principal, is_exempt, allows_everyone: settings.as_deref().and_then(allows_everyone) })
     }
 
     async fn read_declared_topics(&mut self, topics: &BTreeMap<String, Topic>) -> Result<(), Failure> {
@@ -335,15 +349,34 @@ fn known_acl(acl: &AclCreation) -> Option<Acl> {
     })
 }
 
-/// Reads `allow.everyone.if.no.acl.found` from the first broker that responds. Kafka hides the value if it is set.
-async fn allows_everyone(client: &Client) -> Option<bool> {
+/// `None` if the broker hides the value, as Kafka does with the authorizer's settings.
+fn value_or<'a>(settings: &'a [ConfigEntry], name: &str, default: &'a str) -> Option<&'a str> {
+    let entry = settings.iter().find(|entry| entry.name == name && (entry.is_sensitive || entry.value.is_some()));
+    entry.map_or(Some(default), |entry| entry.value.as_deref().map(str::trim))
+}
+
+fn allows_everyone(settings: &[ConfigEntry]) -> Option<bool> {
+    boolean(value_or(settings, node::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name(), "false")?)
+}
+
+fn is_exempt(settings: &[ConfigEntry], principal: Option<&str>) -> Option<bool> {
+    if boolean(value_or(settings, node::AUTHORIZER_LOG_ONLY.name(), "false")?)? {
+        return Some(true);
+    }
+    match value_or(settings, node::SUPER_USERS.name(), "")? {
+        "" => Some(false),
+        // A listener without authentication can give its clients another principal.
+        _ if settings.iter().any(|entry| entry.name.ends_with(node::FIXED_PRINCIPAL.name())) => None,
+        users => principal.map(|principal| users.split(';').any(|user| user.trim() == principal)),
+    }
+}
+
+/// The settings of the first broker that responds, if the user may read them.
+async fn broker_settings(client: &Client) -> Option<Vec<ConfigEntry>> {
     for node_id in client.metadata().brokers.keys() {
         let resource = ConfigResource { kind: ResourceKind::Broker, name: node_id.to_string() };
         match client.describe_configs(&resource).await {
-            Ok(entries) => {
-                let entry = entries.iter().find(|entry| entry.name == node::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name());
-                return entry.map_or(Some(false), |entry| boolean(entry.value.as_deref()?.trim()));
-            }
+            Ok(entries) => return Some(entries),
             Err(error) if is_denied(&error) => return None,
             Err(_) => {}
         }

@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 
 use raftsman_metadata::{Acl, PatternType, Permission, ResourceType};
-use raftsman_settings::{group, topic};
+use raftsman_settings::{Guard, topic};
+
+use super::state::Config;
+use super::values::Scope;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flag {
     DataLoss,
     AccessLoss,
+    NewDenies,
     NewPartitions,
+    Lockout,
 }
 
 impl Flag {
@@ -17,6 +22,8 @@ impl Flag {
         match self {
             Flag::DataLoss => "--allow-data-loss",
             Flag::AccessLoss => "--allow-access-loss",
+            Flag::NewDenies => "--allow-new-denies",
+            Flag::Lockout => "--allow-lockout",
             Flag::NewPartitions => "--allow-new-partitions",
         }
     }
@@ -30,58 +37,28 @@ pub struct Risk {
 
 pub const NEW_PARTITIONS: Risk = Risk { flag: Flag::NewPartitions, reason: "moves keys to other partitions" };
 
-/// Which change of a setting's effective value is dangerous.
-#[derive(Clone, Copy)]
-enum Danger {
-    /// A lower number. Negative numbers mean no limit.
-    Lower,
-    Becomes(&'static str),
-    AnyChange,
-    /// A share group may begin at a later offset in the partitions that it has not read yet.
-    LaterStart,
-}
-
-const DELETES: &str = "can delete records";
-const COMPACTS: &str = "compaction removes records sooner";
-const WEAKENS: &str = "a failure can lose acknowledged records";
-const DROPS_JOBS: &str = "failed jobs are no longer saved";
-
-const GUARDED: [(&str, Danger, &str); 15] = [
-    (topic::RETENTION_MS.name(), Danger::Lower, DELETES),
-    (topic::RETENTION_BYTES.name(), Danger::Lower, DELETES),
-    (topic::CLEANUP_POLICY.name(), Danger::AnyChange, DELETES),
-    (topic::REMOTE_STORAGE_ENABLE.name(), Danger::Becomes("false"), "deletes the records in object storage"),
-    (topic::DELETE_RETENTION_MS.name(), Danger::Lower, COMPACTS),
-    (topic::MIN_COMPACTION_LAG_MS.name(), Danger::Lower, COMPACTS),
-    (topic::MAX_COMPACTION_LAG_MS.name(), Danger::Lower, COMPACTS),
-    (topic::MIN_INSYNC_REPLICAS.name(), Danger::Lower, WEAKENS),
-    (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), Danger::Becomes("true"), WEAKENS),
-    (topic::DURABILITY.name(), Danger::Becomes("written"), WEAKENS),
-    (topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name(), Danger::Becomes("false"), DROPS_JOBS),
-    (group::SHARE_AUTO_OFFSET_RESET.name(), Danger::LaterStart, "can skip jobs that are waiting"),
-    (group::SHARE_DELIVERY_COUNT_LIMIT.name(), Danger::Lower, "jobs are given up sooner"),
-    (group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name(), Danger::Becomes(""), DROPS_JOBS),
-    (group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE.name(), Danger::Becomes("false"), DROPS_JOBS),
-];
-
-/// The settings for which [`of_setting`] needs the inherited value.
-pub fn guarded_settings() -> impl Iterator<Item = &'static str> {
-    GUARDED.iter().map(|(name, ..)| *name)
-}
-
-/// Compares the effective values of a setting. An unknown value is assumed to be the worst.
-pub fn of_setting(name: &str, before: Option<&str>, after: Option<&str>) -> Option<Risk> {
-    let (_, danger, reason) = GUARDED.iter().find(|(guarded, ..)| *guarded == name)?;
-    let limit = |text: Option<&str>| Some(u64::try_from(text?.parse::<i64>().ok()?).unwrap_or(u64::MAX));
-    let is_dangerous = match *danger {
-        Danger::Lower => limit(after).unwrap_or(0) < limit(before).unwrap_or(u64::MAX),
-        Danger::Becomes(value) => before != Some(value) && after.is_none_or(|after| after == value),
-        Danger::AnyChange => before.is_none() || before != after,
-        Danger::LaterStart => {
-            before != Some("latest") && after != Some("earliest") && (before.is_none() || before != after)
-        }
+/// Applies the guard in the setting's row to its effective values. `wanted` is `None` if the override is removed.
+pub fn of_setting(scope: Scope, name: &str, present: &Config, wanted: Option<&str>) -> Option<Risk> {
+    let key = scope.key(name)?;
+    let (danger, reason) = match key.handling.guard {
+        Guard::Records(danger, reason) => (danger, reason),
+        Guard::Jobs(danger, reason) if may_have_waiting_jobs(scope, present) => (danger, reason),
+        Guard::Jobs(..) | Guard::Never => return None,
     };
-    is_dangerous.then_some(Risk { flag: Flag::DataLoss, reason })
+    // Brokers do not describe an unlisted setting while it has its default.
+    let built_in = key.default.filter(|_| key.synonyms.is_empty());
+    let default = present.defaults.get(name).map(String::as_str).or(built_in);
+    let before = present.overrides.get(name).map(String::as_str).or(default);
+    danger.is_in_change(before, wanted.or(default)).then_some(Risk { flag: Flag::DataLoss, reason })
+}
+
+/// Jobs wait only because of overrides, so a new queue needs no flag.
+fn may_have_waiting_jobs(scope: Scope, present: &Config) -> bool {
+    match scope {
+        Scope::Topic => topic::DELIVERY_DELAY_MS.set_in(&present.overrides).is_some_and(|ms| ms >= 0),
+        Scope::Group => !present.overrides.is_empty(),
+        Scope::Quota => false,
+    }
 }
 
 pub fn of_removed_acl(acl: &Acl) -> Risk {
@@ -112,12 +89,13 @@ impl<'a> Protected<'a> {
 
 /// `allows_everyone` is `allow.everyone.if.no.acl.found`, if it is known.
 pub fn of_new_acl(acl: &Acl, protected: &Protected<'_>, allows_everyone: Option<bool>) -> Option<Risk> {
+    let denial =
+        (acl.permission == Permission::Deny).then_some(Risk { flag: Flag::NewDenies, reason: "denies access" });
     let reason = match allows_everyone {
-        _ if acl.permission == Permission::Deny => "denies access",
-        Some(false) => return None,
-        _ if protected.includes(acl) => return None,
+        Some(false) => return denial,
+        _ if protected.includes(acl) => return denial,
         Some(true) => "the first ACL of a resource locks out everyone else",
         None => "allow.everyone.if.no.acl.found cannot be read, so a resource's first ACL may lock out everyone else",
     };
-    Some(Risk { flag: Flag::AccessLoss, reason })
+    Some(Risk { flag: denial.map_or(Flag::AccessLoss, |risk| risk.flag), reason })
 }

@@ -12,6 +12,8 @@ use crate::dialog::printable;
 /// The types in a [`QuotaEntity`], in the order in which they are shown.
 pub const ENTITY_TYPES: [&str; 3] = ["user", "client-id", "ip"];
 
+pub const ANY_USER: &str = "User:*";
+
 /// Normalized values by name.
 pub type Settings = BTreeMap<String, String>;
 
@@ -25,6 +27,18 @@ pub struct Spec {
 }
 
 impl Spec {
+    pub fn merge(&mut self, other: Spec) {
+        fn add<T: Default + IntoIterator + Extend<T::Item>>(section: &mut Option<T>, entries: Option<T>) {
+            if let Some(entries) = entries {
+                section.get_or_insert_default().extend(entries);
+            }
+        }
+        add(&mut self.topics, other.topics);
+        add(&mut self.groups, other.groups);
+        add(&mut self.acls, other.acls);
+        add(&mut self.quotas, other.quotas);
+    }
+
     pub fn has_entries(&self) -> bool {
         self.topics.iter().flatten().next().is_some()
             || self.groups.iter().flatten().next().is_some()

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{ConfigEntry, ConfigSource, QuotaEntity};
 use raftsman_metadata::Acl;
+use raftsman_settings::Guard;
 
-use super::risk::guarded_settings;
 use super::spec::Settings;
 use super::values::Scope;
 
@@ -21,6 +21,17 @@ pub struct State {
     pub quotas: BTreeMap<QuotaEntity, Config>,
     /// The cluster's own spelling of each entity in `quotas`. Kafka stores an IP address as it was written.
     pub quota_spellings: BTreeMap<QuotaEntity, QuotaEntity>,
+}
+
+/// What is known of how the authorizer treats the caller. Kafka's protocol has no request for that.
+#[derive(Debug)]
+pub struct Identity {
+    /// Unknown for a client certificate, which the broker maps to a name.
+    pub principal: Option<String>,
+    /// Whether ACLs do not restrict the caller, as for a super user.
+    pub is_exempt: Option<bool>,
+    /// `allow.everyone.if.no.acl.found`.
+    pub allows_everyone: Option<bool>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -64,7 +75,7 @@ impl Config {
                     None => key.filter(|key| key.synonyms.is_empty()).and_then(|key| key.default).map(str::to_owned),
                 }
             } else {
-                value.clone().filter(|_| guarded_settings().any(|guarded| guarded == name))
+                value.clone().filter(|_| scope.key(name).is_some_and(|key| key.handling.guard != Guard::Never))
             };
             config.defaults.extend(default.map(|default| (name.clone(), normalized(name, &default))));
         }

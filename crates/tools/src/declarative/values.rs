@@ -4,9 +4,12 @@
 
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::QuotaKind;
+use raftsman_schemas::readable::age_ms;
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{ConfigKey, ConfigKind, GroupSettings, TopicConfig, group, retention, topic};
 use raftsman_types::StableSort;
+
+use crate::units;
 
 /// Floating point represents all smaller integers exactly.
 pub const MAX_EXACT_INTEGER: i64 = 1 << 53;
@@ -43,7 +46,13 @@ impl Scope {
         let value = value.trim();
         if self == Scope::Quota {
             let rate = value.replace('_', "").parse::<f64>().ok().filter(|rate| rate.is_finite() && *rate > 0.0);
-            return rate.map(|rate| rate.to_string()).ok_or("a number above 0, without a unit");
+            return match rate {
+                Some(rate) => Ok(rate.to_string()),
+                None if name.ends_with("_byte_rate") => units::bytes_per_second(value)
+                    .map(|rate| rate.to_string())
+                    .ok_or("a number above 0, or a rate such as 10MB"),
+                None => Err("a number above 0, without a unit"),
+            };
         }
         let Some(kind) = self.key(name).map(|key| key.kind) else { return Ok(value.to_owned()) };
         let spelled = |words: &[&str], text: &str| {
@@ -52,7 +61,7 @@ impl Scope {
         Ok(match kind {
             ConfigKind::Boolean => boolean(value).ok_or("true or false")?.to_string(),
             ConfigKind::Short { .. } | ConfigKind::Int { .. } | ConfigKind::IntOr { .. } | ConfigKind::Long { .. } => {
-                let number = integer(value).ok_or("an integer of at most 64 bits, without a unit")?;
+                let number = integer(value).map_or_else(|| with_unit(name, value), Ok)?;
                 retention::normalized(name, &number.to_string()).to_owned()
             }
             ConfigKind::Double { .. } => {
@@ -78,6 +87,20 @@ impl Scope {
             _ => a.parse::<f64>().is_ok_and(|a| b.parse() == Ok(a)),
         };
         a == b || (self.key(name).is_none() && is_same_literal())
+    }
+}
+
+/// Converts a duration or size to the unit with which the setting's name ends.
+fn with_unit(name: &str, value: &str) -> Result<i64, &'static str> {
+    match name.rsplit('.').next() {
+        // `6M` may mean months.
+        Some("ms") => age_ms(&value.to_ascii_lowercase())
+            .filter(|ms| *ms < MAX_EXACT_INTEGER && !value.ends_with('M'))
+            .ok_or("an integer, or a duration such as 30s, 5min, 12h or 7d"),
+        Some("bytes") => units::bytes(value)
+            .filter(|_| value.ends_with(char::is_alphabetic))
+            .ok_or("an integer, or a size such as 500MB or 1GiB"),
+        _ => Err("an integer of at most 64 bits, without a unit"),
     }
 }
 

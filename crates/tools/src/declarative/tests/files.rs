@@ -1,6 +1,7 @@
 use super::spec;
 use crate::declarative::parse::parse;
 use crate::declarative::render::render;
+use crate::declarative::values::Scope;
 use crate::declarative::yaml::quoted;
 
 const EXPORTED: &str = r#"topics:
@@ -121,7 +122,7 @@ fn mistakes_have_their_line() {
         ("topics:\n- name: __consumer_offsets", "2: __consumer_offsets is an internal topic"),
         ("topics:\n- name: a\n  partitions: 0", "3: partitions must be an integer above 0"),
         ("topics:\n- name: a\n  replication-factor: 40000", "3: replication-factor is too large"),
-        ("topics:\n- name: a\n  config:\n    retention.ms: 7d", "4: retention.ms must be an integer"),
+        ("topics:\n- name: a\n  config:\n    retention.ms: 7GB", "4: retention.ms must be an integer"),
         ("topics:\n- name: a\n  config:\n    retention.ms: 1.000", "4: retention.ms must be an integer"),
         ("topics:\n- name: a\n  config:\n    cleanup.policy:", "4: cleanup.policy has no value"),
         ("topics:\n- name: a\n  config:\n    flush.ms: 1\n    FLUSH.MS: 2", "5: duplicate key flush.ms"),
@@ -146,7 +147,7 @@ fn mistakes_have_their_line() {
         ("acls:\n- {principal: 'User:a', topic: a, operations: []}", "2: operations must not be empty"),
         ("quotas:\n- config: {}", "2: a quota needs one of user"),
         ("quotas:\n- user: a\n  default-user: true", "3: default-user contradicts user"),
-        ("quotas:\n- user: a\n  config: {producer_byte_rate: 1MB}", "3: producer_byte_rate must be a number above 0"),
+        ("quotas:\n- user: a\n  config: {producer_byte_rate: 1Mbit}", "3: producer_byte_rate must be a number above 0"),
         ("quotas:\n- ip: '::1'\n- ip: '[0::1]'", "3: quota of ip ::1 is already declared in line 2"),
     ] {
         let found = mistakes(text);
@@ -163,4 +164,27 @@ fn nesting_and_aliases_are_limited() {
     let level = |number: usize| format!("x-{number}: &a{number} [{}]\n", format!("*a{}, ", number - 1).repeat(10));
     let laughs = format!("x-0: &a0 text\n{}", String::from_iter((1..20).map(level)));
     assert!(mistakes(&laughs).contains("the aliases expand to too much text"));
+}
+
+#[test]
+fn durations_and_sizes_have_the_unit_of_their_setting() {
+    for (scope, name, value, expected) in [
+        (Scope::Topic, "retention.ms", "7d", Some("604800000")),
+        (Scope::Topic, "retention.ms", "1 Hour 30 min", Some("5400000")),
+        (Scope::Topic, "retention.ms", "6M", None),
+        (Scope::Topic, "retention.ms", "-1d", None),
+        (Scope::Topic, "retention.ms", "99999999999999d", None),
+        (Scope::Topic, "retention.bytes", "1GB", Some("1000000000")),
+        (Scope::Topic, "retention.bytes", "1.5 Gi", Some("1610612736")),
+        (Scope::Topic, "retention.bytes", "1,5GB", None),
+        (Scope::Topic, "retention.bytes", "1.000", None),
+        (Scope::Topic, "retention.bytes", "7d", None),
+        (Scope::Topic, "flush.messages", "1k", None),
+        (Scope::Group, "share.retry.backoff.ms", "10s", Some("10000")),
+        (Scope::Quota, "consumer_byte_rate", "2 MiB/s", Some("2097152")),
+        (Scope::Quota, "consumer_byte_rate", "0MB", None),
+        (Scope::Quota, "request_percentage", "1k", None),
+    ] {
+        assert_eq!(scope.normalize_value(name, value).ok().as_deref(), expected, "{name}: {value}");
+    }
 }

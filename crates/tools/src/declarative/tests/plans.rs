@@ -5,9 +5,10 @@ use raftsman_types::CollectMap;
 
 use super::spec;
 use crate::declarative::execute::batches;
+use crate::declarative::lockout;
 use crate::declarative::plan::plan;
 use crate::declarative::risk::Flag;
-use crate::declarative::state::{Config, State, TopicState};
+use crate::declarative::state::{Config, Identity, State, TopicState};
 use crate::declarative::values::Scope;
 
 /// A cluster with an authorizer that has what this file declares.
@@ -180,8 +181,9 @@ quotas: [{default-user: true, config: {request_percentage: 5}}]",
     assert_eq!(printed(file, &state, false), format!("{own}\n{warnings}"));
     let others = "~ group g: share.session.timeout.ms 50000 -> default\n\
                   ~ quota of the default user: request_percentage 5 -> default";
+    let pruned = "WARN --prune removes 1 quota that the file omits";
     let other_acl = "- ACL allow User:b Read on topic t  [--allow-access-loss: revokes a permission]";
-    assert_eq!(printed(file, &state, true), format!("{others}\n{own}\n{other_acl}"));
+    assert_eq!(printed(file, &state, true), format!("{others}\n{own}\n{other_acl}\n{pruned}"));
     assert_eq!(printed("topics: [{name: u}]\nacls:", &state, true), "+ topic u");
 }
 
@@ -209,7 +211,7 @@ fn new_acls_need_the_flag_if_they_can_lock_somebody_out() {
             state.allows_everyone = allows_everyone;
             let expected = (is_first && allows_everyone != Some(false)).then_some(Flag::AccessLoss);
             assert_eq!(flags(&acl(rest), &state), [expected], "{rest} {allows_everyone:?}");
-            assert_eq!(flags(&acl(&format!("{rest}, permission: deny")), &state), [Some(Flag::AccessLoss)]);
+            assert_eq!(flags(&acl(&format!("{rest}, permission: deny")), &state), [Some(Flag::NewDenies)]);
         }
     }
     state.acls = None;
@@ -247,4 +249,75 @@ fn new_topics_are_batched_by_number_and_by_partitions() {
     assert_eq!(sizes(250, 1), [100, 100, 50]);
     assert_eq!(sizes(5, 1000), [2, 2, 1]);
     assert_eq!(sizes(2, 9000), [1, 1]);
+}
+
+#[test]
+fn changes_that_release_or_reorder_jobs_need_the_flag() {
+    let delayed = |kind: &str| format!("delivery.delay.ms: 0, message.timestamp.type: {kind}");
+    for (section, before, after, needs_flag) in [
+        ("topics", "delivery.delay.ms: 0", "", true),
+        ("topics", "delivery.delay.ms: 0", "delivery.delay.ms: -1", true),
+        ("topics", "delivery.delay.ms: 1h", "delivery.delay.ms: 1s", true),
+        ("topics", "delivery.delay.ms: 1s", "delivery.delay.ms: 1h", false),
+        ("topics", "delivery.delay.ms: -1", "", false),
+        ("topics", "", "delivery.delay.ms: 0", false),
+        ("topics", &delayed("CreateTime"), &delayed("LogAppendTime"), true),
+        ("topics", "message.timestamp.type: CreateTime", "message.timestamp.type: LogAppendTime", false),
+        ("groups", "share.delivery.order: key", "", true),
+        ("groups", "share.delivery.order: none", "", false),
+        ("groups", "share.isolation.level: read_committed", "", true),
+        ("groups", "share.retry.backoff.ms: 5s", "", true),
+        ("groups", "share.retry.backoff.max.ms: 1h", "", true),
+        ("groups", "share.delivery.order: key", "share.delivery.order: key, share.retry.backoff.ms: 5s", false),
+        ("groups", "share.record.lock.duration.ms: 5m", "share.record.lock.duration.ms: 1m", true),
+        ("groups", "", "share.record.lock.duration.ms: 15s", false),
+    ] {
+        let file = |config| format!("{section}: [{{name: q, config: {{{config}}}}}]");
+        let expected = [needs_flag.then_some(Flag::DataLoss)];
+        assert_eq!(flags(&file(after), &cluster(&file(before))), expected, "{before} -> {after}");
+    }
+}
+
+#[test]
+fn a_deny_for_everyone_belongs_to_the_file_that_names_its_resource() {
+    let deny = |topic| format!("acls: [{{principal: 'User:*', topic: {topic}, permission: deny, operations: Read}}]");
+    let state = cluster(&deny("a"));
+    assert_eq!(flags(&deny("b"), &state), [Some(Flag::NewDenies)]);
+    let removal = "- ACL deny User:* Read on topic a  [--allow-access-loss";
+    assert!(printed(&deny("b"), &state, true).contains(removal));
+    assert!(printed(&format!("topics: [{{name: a}}]\n{}", deny("b")), &state, false).contains(removal));
+    assert!(printed(&deny("pii-*"), &cluster(&deny("pii-*")), false).contains("has no effect"));
+}
+
+#[test]
+fn a_possible_lockout_warns_and_a_certain_one_needs_a_flag() {
+    // An ACL is written as `USER OPERATION`, with further keys after a comma.
+    let file = |acls: &str| {
+        let entries = acls.split("; ").filter_map(|acl| acl.split_once(' '));
+        let entries =
+            entries.map(|(user, rest)| format!("{{principal: 'User:{user}', cluster: true, operations: {rest}}}"));
+        format!("acls: [{}]", Vec::from_iter(entries).join(", "))
+    };
+    let (me, restricted) = (Some("User:me"), Some(false));
+    let (silent, warned, locked) = ((false, None), (true, None), (true, Some(Flag::Lockout)));
+    for (before, after, principal, is_exempt, expected) in [
+        ("me All; you All", "you All", me, restricted, locked),
+        ("me All; you All", "you All", me, Some(true), silent),
+        ("me All; you All", "you All", me, None, warned),
+        ("me All; you All", "you All", None, restricted, warned),
+        ("me All; you All", "me Alter", me, restricted, silent),
+        ("me All", "you All", None, restricted, locked),
+        ("me All", "* Alter", me, restricted, silent),
+        ("me All", "me Describe", me, restricted, (true, Some(Flag::AccessLoss))),
+        ("me All", "me All; * All, permission: deny", me, restricted, locked),
+        ("me All, host: 10.0.0.1", "me All, host: 10.0.0.0/8", me, restricted, warned),
+        ("", "you Describe", me, restricted, locked),
+        ("me All", "", me, restricted, silent),
+    ] {
+        let state = cluster(&file(before));
+        let mut plan = plan(&spec(&file(after)), &state, true);
+        let caller = Identity { principal: principal.map(str::to_owned), is_exempt, allows_everyone: Some(true) };
+        lockout::check(&mut plan, &state, &caller);
+        assert_eq!((!plan.warnings.is_empty(), plan.lockout), expected, "{before} -> {after} as {caller:?}");
+    }
 }
