@@ -130,6 +130,8 @@ fn settings_are_checked_without_a_start() {
     for (setting, is_valid, words) in [
         ("num.partitions=2", true, "did you mean log.retention.hours?"),
         (health_clash.as_str(), true, "health.listener and listeners both use port"),
+        ("listeners=A://192.0.2.1:9092", true, "192.0.2.1 is not an address of this machine"),
+        ("log.dirs=file", false, "file is not a directory"),
         ("log.retention.hours=7d", false, "an integer"),
         ("listener.security.protocol.map=A:SSL", false, "ssl.keystore"),
         ("backup.interval.ms=60000", false, "needs a bucket"),
@@ -143,6 +145,35 @@ fn settings_are_checked_without_a_start() {
         assert!(status.success() == is_valid && said.contains(words), "{setting}: {said}");
     }
     assert!(!directory.path().join("data").exists());
+}
+
+#[test]
+fn the_check_rejects_settings_that_contradict_the_data_of_a_running_node() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    cluster.tools().create_topic("orders", 1, 1);
+    let node = cluster.node(1);
+    node.write_settings_file();
+    let check = |settings: &[&str], is_valid: bool, words: &str| {
+        let mut command = RunningCommand::start(&["server", "--check"], |command| {
+            command.current_dir(node.directory()).arg(node.settings_file());
+            command.args(settings.iter().flat_map(|setting| ["--override", setting]));
+        });
+        let (status, said) = (command.wait(WAIT_TIMEOUT), command.output());
+        assert!(status.success() == is_valid && said.contains(words), "{settings:?}: {said}");
+    };
+    let voters = node.setting("controller.quorum.voters").expect("the quorum is static").replace("1@", "2@");
+    check(&[], true, "are valid");
+    check(&["node.id=2", &format!("controller.quorum.voters={voters}")], false, "says node.id=1");
+    check(&["metadata.log.dir=new"], false, "set metadata.log.dir=");
+    check(&[&format!("log.dirs={},new", node.data().display())], true, "are valid");
+    assert!(!node.directory().join("new").exists());
+
+    let copy = node.directory().join("copy");
+    std::fs::create_dir_all(copy.join("orders-0")).unwrap();
+    check(&["log.dirs=copy"], false, "meta.properties is missing");
+    std::fs::copy(node.data().join("meta.properties"), copy.join("meta.properties")).unwrap();
+    check(&[&format!("log.dirs={},copy", node.data().display())], false, "one is a copy of the other");
+    check(&["log.dirs=copy"], false, "has no metadata log");
 }
 
 #[test]

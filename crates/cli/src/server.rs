@@ -25,7 +25,7 @@ pub struct ServerArguments {
     /// Log format: text or json. Overrides RAFTSMAN_LOG_FORMAT.
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<raftsman_server::logging::LogFormat>,
-    /// Validate the settings and exit, without opening ports or changing data. Exits with 0 if they are valid.
+    /// Validate the settings, also against the existing data, and exit with 0 if they are valid. Changes nothing.
     #[arg(long)]
     pub check: bool,
 }
@@ -48,7 +48,7 @@ pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
 }
 
 fn check(arguments: &ServerArguments) -> ExitCode {
-    match validate(arguments) {
+    match validate_here(arguments) {
         Ok(warnings) => {
             print_warnings(&warnings);
             say!("The settings are valid.");
@@ -61,18 +61,28 @@ fn check(arguments: &ServerArguments) -> ExitCode {
     }
 }
 
-/// Fails if the settings would keep the node from starting. Must not be called in an asynchronous runtime.
+fn load(arguments: &ServerArguments) -> Result<(ServerConfig, Vec<Warning>), Failure> {
+    Ok(ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment())?)
+}
+
+/// Fails if the settings would keep the node from starting on any machine. Must not be called in an asynchronous runtime.
 pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
-    let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
-    let (config, mut warnings) = ServerConfig::load(path, overrides, process_environment())?;
+    let (config, mut warnings) = load(arguments)?;
+    warnings.extend(raftsman_server::check_settings(&config)?);
+    Ok(warnings)
+}
+
+/// Like [`validate`], for this machine. The directories come first, because some settings are stored in them.
+fn validate_here(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
+    let (config, mut warnings) = load(arguments)?;
+    warnings.extend(raftsman_server::check_machine(&config).map_err(|error| Failure::Message(error.to_string()))?);
     warnings.extend(raftsman_server::check_settings(&config)?);
     Ok(warnings)
 }
 
 fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     raftsman_net::listener::inherit_sockets().map_err(Failure::system("cannot use the inherited sockets"))?;
-    let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
-    let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
+    let (config, warnings) = load(arguments)?;
     print_warnings(&warnings);
     let runtime = current_thread().build().map_err(Failure::system("cannot start a runtime"))?;
     // During startup a signal ends the process immediately, because a takeover may wait for hours.

@@ -1,12 +1,18 @@
-//! Validates a node's settings without starting it.
+//! Validates a node's settings and data directories without starting it.
 
-use raftsman_config::{ConfigError, ServerConfig, Warning};
+use std::path::Path;
+
+use raftsman_config::{ConfigError, ControllerBinding, ServerConfig, Warning};
+use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::node;
+use rustix::fs::{Access, access};
 
-use crate::directories::Directories;
+use crate::directories::{Directories, has_metadata_log, used_directories};
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
+use crate::start_error::StartError;
+use crate::takeover::FromKafka;
 use crate::wiring::{broker_config, controller_config};
 
 /// Derives everything from the settings that [`Server::start`](crate::Server::start) derives. Reads keystores and
@@ -27,19 +33,88 @@ pub fn check_settings(config: &ServerConfig) -> Result<Vec<Warning>, ConfigError
     Ok(http_port_clashes(config))
 }
 
-/// These are only warnings, because a node starts without an HTTP listener that it cannot open.
-fn http_port_clashes(config: &ServerConfig) -> Vec<Warning> {
+/// Compares the settings with this machine's data and addresses. Locks and writes nothing, so the node may be running.
+/// Missing addresses and write permissions are warnings, because the node may run on another machine or as another user.
+///
+/// # Errors
+/// The data directories would fail startup.
+pub fn check_machine(config: &ServerConfig) -> Result<Vec<Warning>, StartError> {
+    let is_takeover = FromKafka::is_pending(config)?;
+    let (log_dirs, metadata_log_dir) = used_directories(config)?;
+    let directories = Directories::inspect(log_dirs, metadata_log_dir, config.node_id)?;
+    let mut warnings = Vec::new();
+    if is_takeover {
+        warnings.push("the data is Kafka's, so a start takes it over: run `raftsman takeover --check`".to_owned());
+    } else if let Some(path) = metadata_log_dir.filter(|path| has_metadata_log(path) == Some(false))
+        && let Some(evidence) = directories.earlier_life()
+    {
+        let problem = format!(
+            "{} has no metadata log, but the node was in a cluster before: {evidence}. Check that all disks are \
+             mounted, and that metadata.log.dir is the same directory as before",
+            path.display()
+        );
+        if is_only_controller(config) {
+            return Err(ConfigError::Contradiction(problem).into());
+        }
+        warnings.push(problem);
+    }
+    warnings.extend(config.directories().iter().filter_map(|path| why_unwritable(path)));
+    warnings.extend(missing_addresses(config));
+    Ok(warnings.into_iter().map(Warning::Assumed).collect())
+}
+
+/// Whether the settings name no other controller from which this one could copy the metadata.
+fn is_only_controller(config: &ServerConfig) -> bool {
+    let own = || config.listeners.controllers().chain(&config.listeners.controller_advertised);
+    let is_own = |(host, port): &(String, u16)| {
+        own().any(|it| it.port == *port && [&it.host, "localhost", "127.0.0.1"].contains(&host.as_str()))
+    };
+    config.voters.iter().all(|voter| voter.node_id == config.node_id) && config.bootstrap_servers.iter().all(is_own)
+}
+
+fn why_unwritable(directory: &Path) -> Option<String> {
+    let existing = directory.ancestors().find(|path| path.exists())?;
+    let error = access(existing, Access::WRITE_OK).err()?;
+    Some(format!("this user cannot write to {}: {error}. The node's user must be able to", existing.display()))
+}
+
+/// Binds each host with port 0, because the running node may have the configured port.
+fn missing_addresses(config: &ServerConfig) -> Vec<String> {
+    let mut addresses = Vec::from_iter(kafka_addresses(config).chain(http_addresses(config)));
+    addresses.retain(|(_, host, _)| !matches!(host.as_str(), "" | "0.0.0.0"));
+    if let ControllerBinding::Added { fallback: Some(fallback) } = &config.listeners.controller_binding {
+        addresses.retain(|(.., port)| *port != fallback.port);
+    }
+    let missing = addresses.into_iter().filter_map(|(key, host, port)| {
+        let error = ListeningSocket::bind(host, 0).err()?;
+        Some(format!("{key}: {host} is not an address of this machine, so port {port} cannot be opened here: {error}"))
+    });
+    missing.collect()
+}
+
+/// A setting's name, a host and a port.
+type Address<'a> = (&'static str, &'a String, u16);
+
+fn kafka_addresses(config: &ServerConfig) -> impl Iterator<Item = Address<'_>> {
     let kafka = config.listeners.broker.iter().chain(config.listeners.controllers());
-    let mut taken = Vec::from_iter(kafka.map(|it| (node::LISTENERS.name(), &it.host, it.port)));
+    kafka.map(|it| (node::LISTENERS.name(), &it.host, it.port))
+}
+
+fn http_addresses(config: &ServerConfig) -> impl Iterator<Item = Address<'_>> {
     let http = [
         (node::HEALTH_LISTENER.name(), config.health_listener.as_ref().map(|(host, port)| (host, *port))),
         (node::CONSOLE_LISTENER.name(), config.console.as_ref().filter(|it| it.is_given).map(|it| (&it.host, it.port))),
         (node::SCHEMA_REGISTRY_LISTENER.name(), config.registry.as_ref().map(|it| (&it.host, it.port))),
         (node::HTTP_PROXY_LISTENER.name(), config.proxy.as_ref().map(|(it, _)| (&it.host, it.port))),
     ];
+    http.into_iter().filter_map(|(key, address)| address.map(|(host, port)| (key, host, port)))
+}
+
+/// These are only warnings, because a node starts without an HTTP listener that it cannot open.
+fn http_port_clashes(config: &ServerConfig) -> Vec<Warning> {
+    let mut taken = Vec::from_iter(kafka_addresses(config));
     let mut warnings = Vec::new();
-    for (key, address) in http {
-        let Some((host, port @ 1..)) = address else { continue };
+    for (key, host, port) in http_addresses(config).filter(|(.., port)| *port != 0) {
         if let Some((other, ..)) = taken.iter().find(|it| it.2 == port && hosts_overlap(it.1, host)) {
             let clash = format!("{key} and {other} both use port {port}, so one is not served: choose another port");
             warnings.push(Warning::Assumed(clash));

@@ -7,6 +7,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftsman_config::ServerConfig;
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
@@ -23,6 +24,8 @@ pub enum DirectoriesError {
     /// The directory cannot be created, read or written.
     #[error("data directory {path}: {error}; check that this user may write there and that the disk has free space", path = path.display())]
     Unusable { path: PathBuf, error: DirectoryError },
+    #[error("{path} is not a directory: correct log.dirs or metadata.log.dir, or mount the disk", path = path.display())]
+    NotDirectory { path: PathBuf },
     /// `meta.properties` is corrupt.
     #[error(
         "{reason}, so the owner of this directory is unknown: restore the file from a backup, or move the directory's content \
@@ -87,12 +90,21 @@ pub enum DirectoriesError {
 }
 
 impl DirectoriesError {
+    fn of(path: &Path, error: DirectoryError) -> DirectoriesError {
+        match error {
+            DirectoryError::InUse { path } => DirectoriesError::Locked { path },
+            DirectoryError::Log(reason @ LogError::MalformedFile { .. }) => DirectoriesError::Corrupt { reason },
+            error => DirectoriesError::Unusable { path: path.to_owned(), error },
+        }
+    }
+
     /// Whether the directory has failed, so that a node with other directories can start without it. All other
     /// errors are configuration errors and must prevent startup: the directory holds some node's data, and starting
     /// without it could cause that data to be abandoned.
     fn is_failure(&self) -> bool {
         match self {
             DirectoriesError::Unusable { .. }
+            | DirectoriesError::NotDirectory { .. }
             | DirectoriesError::Corrupt { .. }
             | DirectoriesError::Restorable { .. }
             | DirectoriesError::Unclaimed { .. } => true,
@@ -141,24 +153,50 @@ impl Directories {
         node_id: i32,
         mut random: impl FnMut() -> [u8; 16],
     ) -> Result<Directories, DirectoriesError> {
-        links::check(log_dirs.iter().map(PathBuf::as_path), metadata_log_dir)?;
-        let mut directories = Directories { node_id, ..Directories::default() };
-        let mut failures = Vec::new();
         let files = Arc::new(OpenFiles::new(open_log_files(Machine::detect())));
-        let alone = metadata_log_dir.filter(|path| !log_dirs.iter().any(|other| other == path));
-        for path in log_dirs.iter().map(PathBuf::as_path).chain(alone) {
+        Directories::collect(log_dirs, metadata_log_dir, node_id, &mut |directories, path| {
             // Each directory needs its own `RealFs`, because it may be on another file system.
             let mut fs: Arc<dyn FileSystem> =
                 Arc::new(RealFs::new().with_zero_copy(Arc::clone(&directories.zero_copy)));
             if log_dirs.len() > 1 {
                 fs = Arc::new(IsolatedFs::new(fs));
             }
-            match directories.prepare_one(path, BoundedFs::new(fs, Arc::clone(&files)), &mut random) {
-                Ok((locked, properties)) => {
-                    directories.formatted.push((path.to_owned(), properties));
-                    directories.is_case_insensitive |= locked.is_case_insensitive();
-                    directories.locked.push(locked);
-                }
+            directories.prepare_one(path, Arc::new(BoundedFs::new(fs, Arc::clone(&files))), &mut random)
+        })
+    }
+
+    /// Makes the checks of [`Directories::prepare`], but locks and writes nothing.
+    pub(crate) fn inspect(
+        log_dirs: &[PathBuf],
+        metadata_log_dir: Option<&Path>,
+        node_id: i32,
+    ) -> Result<Directories, DirectoriesError> {
+        Directories::collect(log_dirs, metadata_log_dir, node_id, &mut |directories, path| {
+            if let Some(file) = path.ancestors().find(|it| it.exists() || it.is_symlink()).filter(|it| !it.is_dir()) {
+                return Err(DirectoriesError::NotDirectory { path: file.to_owned() });
+            }
+            let is_new = path.try_exists().is_ok_and(|exists| !exists);
+            if !is_new && let Some(properties) = directories.identify(&RealFs::new(), path)? {
+                directories.formatted.push((path.to_owned(), properties));
+            }
+            Ok(())
+        })
+    }
+
+    /// Calls `add` for each directory, and decides which failures the node can start with.
+    fn collect(
+        log_dirs: &[PathBuf],
+        metadata_log_dir: Option<&Path>,
+        node_id: i32,
+        add: &mut impl FnMut(&mut Directories, &Path) -> Result<(), DirectoriesError>,
+    ) -> Result<Directories, DirectoriesError> {
+        links::check(log_dirs.iter().map(PathBuf::as_path), metadata_log_dir)?;
+        let mut directories = Directories { node_id, ..Directories::default() };
+        let mut failures = Vec::new();
+        let alone = metadata_log_dir.filter(|path| !log_dirs.iter().any(|other| other == path));
+        for path in log_dirs.iter().map(PathBuf::as_path).chain(alone) {
+            match add(&mut directories, path) {
+                Ok(()) => {}
                 Err(error) if error.is_failure() && metadata_log_dir != Some(path) => failures.push((path, error)),
                 Err(error) => return Err(error),
             }
@@ -180,22 +218,41 @@ impl Directories {
     fn prepare_one(
         &mut self,
         path: &Path,
-        fs: BoundedFs,
+        fs: Arc<dyn FileSystem>,
         random: &mut impl FnMut() -> [u8; 16],
-    ) -> Result<(LogDirectory, MetaProperties), DirectoriesError> {
-        let unusable = |error| match error {
-            DirectoryError::InUse { path } => DirectoriesError::Locked { path },
-            DirectoryError::Log(reason @ LogError::MalformedFile { .. }) => DirectoriesError::Corrupt { reason },
-            error => DirectoriesError::Unusable { path: path.to_owned(), error },
-        };
-        let directory = LogDirectory::open(Arc::new(fs), path).map_err(unusable)?;
-        let found = directory.read_meta_properties();
-        let any_partition = directory.any_partition().map_err(unusable)?;
-        let copy = directory.read_identity_copy().map_err(unusable)?.filter(|it| it.node_id.0 == self.node_id);
+    ) -> Result<(), DirectoriesError> {
+        let unusable = |error| DirectoriesError::of(path, error);
+        let directory = LogDirectory::open(Arc::clone(&fs), path).map_err(unusable)?;
+        let found = self.identify(&*fs, path)?;
+        let mut properties = found.unwrap_or(MetaProperties {
+            cluster_id: None,
+            node_id: BrokerId(self.node_id),
+            directory_id: None,
+            has_joined: false,
+            handover: None,
+        });
+        if properties.directory_id.is_none() {
+            properties.directory_id = Some(DirectoryId(Uuid::from_random(random())));
+            directory.write_meta_properties(&properties).map_err(unusable)?;
+            self.new.push(path.to_owned());
+        }
+        write_copy(&properties, path);
+        self.formatted.push((path.to_owned(), properties));
+        self.is_case_insensitive |= directory.is_case_insensitive();
+        self.locked.push(directory);
+        Ok(())
+    }
+
+    /// Reads a directory's identity, and checks that this node may use it. Returns `None` for an empty directory.
+    fn identify(&mut self, fs: &dyn FileSystem, path: &Path) -> Result<Option<MetaProperties>, DirectoriesError> {
+        let unusable = |error| DirectoriesError::of(path, error);
+        let found = MetaProperties::read(fs, path);
+        let any_partition = LogDirectory::any_partition(fs, path).map_err(unusable)?;
+        let copy = MetaProperties::read_copy(fs, path).map_err(unusable)?.filter(|it| it.node_id.0 == self.node_id);
         if let Some(copy) = &copy
             && let Some(problem) = corruption(path, &found, copy, any_partition.as_deref())
         {
-            let command = directory.command_to_restore(copy).map_err(unusable)?;
+            let command = copy.command_to_restore(fs, path).map_err(unusable)?;
             return Err(DirectoriesError::Restorable { problem, command });
         }
         let found = match (found, copy) {
@@ -210,20 +267,7 @@ impl Directories {
         if let Some(name) = any_partition {
             self.any_replica.get_or_insert_with(|| path.join(name));
         }
-        let mut properties = found.unwrap_or(MetaProperties {
-            cluster_id: None,
-            node_id: BrokerId(self.node_id),
-            directory_id: None,
-            has_joined: false,
-            handover: None,
-        });
-        if properties.directory_id.is_none() {
-            properties.directory_id = Some(DirectoryId(Uuid::from_random(random())));
-            directory.write_meta_properties(&properties).map_err(unusable)?;
-            self.new.push(path.to_owned());
-        }
-        write_copy(&properties, path);
-        Ok((directory, properties))
+        Ok(found)
     }
 
     fn check(&self, path: &Path, properties: &MetaProperties) -> Result<(), DirectoriesError> {
@@ -353,12 +397,26 @@ fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), Directori
     }
 }
 
+/// The log directories and the metadata log directory that the node's roles use.
+pub(crate) fn used_directories(config: &ServerConfig) -> Result<(&[PathBuf], Option<&Path>), DirectoriesError> {
+    let log_dirs = if config.roles.broker { config.log_dirs.as_slice() } else { &[] };
+    let metadata_log_dir = config.roles.controller.then_some(config.metadata_log_dir.as_path());
+    if let Some(configured) = metadata_log_dir {
+        check_metadata_location(&config.log_dirs, configured)?;
+    }
+    Ok((log_dirs, metadata_log_dir))
+}
+
+/// `None` if the directory cannot be read.
+pub(crate) fn has_metadata_log(path: &Path) -> Option<bool> {
+    path.join(METADATA_DIRECTORY).join(METADATA_DIRECTORIES[0]).try_exists().ok()
+}
+
 /// Rejects a metadata directory without a metadata log if a log directory has one, as after reordering
 /// `log.dirs`. That log is not used automatically, because it may be an outdated copy.
 pub(crate) fn check_metadata_location(log_dirs: &[PathBuf], configured: &Path) -> Result<(), DirectoriesError> {
-    let has_log = |path: &Path| path.join(METADATA_DIRECTORY).join(METADATA_DIRECTORIES[0]).try_exists().ok();
-    match log_dirs.iter().find(|path| has_log(path) == Some(true)) {
-        Some(found) if has_log(configured) == Some(false) => {
+    match log_dirs.iter().find(|path| has_metadata_log(path) == Some(true)) {
+        Some(found) if has_metadata_log(configured) == Some(false) => {
             Err(DirectoriesError::MetadataElsewhere { found: found.clone(), configured: configured.to_owned() })
         }
         _ => Ok(()),

@@ -12,7 +12,7 @@ use raftsman_types::StableSort;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind, remember_binding};
-use crate::directories::{Directories, DirectoriesError, check_metadata_location};
+use crate::directories::{Directories, DirectoriesError, used_directories};
 use crate::memory::{check_budgets, memory_limit};
 use crate::network::{check_open_files, raise_open_files};
 use crate::node_security::NodeSecurity;
@@ -50,7 +50,7 @@ impl Server {
         // Probe now, while a fork is cheap and copies no file lock.
         OptionalCalls::allowed();
         check_open_files(config.roles.broker && config.roles.controller)?;
-        // `check_settings` repeats each step below that can reject a setting.
+        // `check_settings` and `check_machine` repeat each step below that can reject a setting.
         let remote = remote_config(&config)?;
         // This precedes binding, so that a running Kafka is reported as the cause instead of a port in use.
         let from_kafka = FromKafka::find(&config)?;
@@ -113,11 +113,7 @@ impl Server {
 }
 
 fn prepare_directories(config: &ServerConfig) -> Result<Directories, DirectoriesError> {
-    let log_dirs = if config.roles.broker { config.log_dirs.as_slice() } else { &[] };
-    let metadata_log_dir = config.roles.controller.then_some(config.metadata_log_dir.as_path());
-    if let Some(configured) = metadata_log_dir {
-        check_metadata_location(&config.log_dirs, configured)?;
-    }
+    let (log_dirs, metadata_log_dir) = used_directories(config)?;
     let directories = Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)?;
     if config.settings.flag(raftsman_settings::node::FETCH_ZERO_COPY_ENABLE)
         && OptionalCalls::allowed().query_page_cache

@@ -37,6 +37,25 @@ impl MetaProperties {
         StateFile::IDENTITY.write(fs, directory, text.as_bytes())
     }
 
+    /// Like [`LogDirectory::read_identity_copy`], but needs no lock.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn read_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Option<MetaProperties>, DirectoryError> {
+        Ok(StateFile::IDENTITY.read_text(fs, directory)?.and_then(|text| parse(&text).ok()))
+    }
+
+    /// Returns the shell command that writes these properties to `meta.properties`.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn command_to_restore(&self, fs: &dyn FileSystem, directory: &Path) -> Result<String, DirectoryError> {
+        let text = with_mark(&self.to_text(), Journal::exists_in(fs, directory)?);
+        let lines: Vec<String> = text.lines().map(quoted).collect();
+        let path = directory.join(meta_file::NAME);
+        Ok(format!("printf '%s\\n' {} > {}", lines.join(" "), quoted(&path.to_string_lossy())))
+    }
+
     /// Returns whether these properties look like a corrupt version of `original`.
     pub fn is_corruption_of(&self, original: &MetaProperties) -> bool {
         let directory_id = |it: &MetaProperties| it.directory_id.map(|id| id.to_string());
@@ -54,17 +73,6 @@ impl LogDirectory {
     /// # Errors
     /// An I/O error.
     pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
-        Ok(StateFile::IDENTITY.read_text(&*self.fs, &self.path)?.and_then(|text| parse(&text).ok()))
-    }
-
-    /// Returns the shell command that writes these properties to `meta.properties`.
-    ///
-    /// # Errors
-    /// An I/O error.
-    pub fn command_to_restore(&self, properties: &MetaProperties) -> Result<String, DirectoryError> {
-        let text = with_mark(&properties.to_text(), Journal::exists_in(&*self.fs, &self.path)?);
-        let lines: Vec<String> = text.lines().map(quoted).collect();
-        let path = self.path.join(meta_file::NAME);
-        Ok(format!("printf '%s\\n' {} > {}", lines.join(" "), quoted(&path.to_string_lossy())))
+        MetaProperties::read_copy(&*self.fs, &self.path)
     }
 }

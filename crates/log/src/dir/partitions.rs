@@ -8,7 +8,7 @@ use super::syncing::in_parallel;
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError};
-use crate::fs::{DanglingLink, DirectoryEntry};
+use crate::fs::{DanglingLink, DirectoryEntry, FileSystem};
 use crate::log::{is_replica_file, read_topic_id};
 use crate::storage::LogStorage;
 
@@ -79,13 +79,13 @@ impl LogDirectory {
         Ok(partitions)
     }
 
-    /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions.
-    pub fn any_partition(&self) -> Result<Option<String>, DirectoryError> {
+    /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions. Needs no lock.
+    pub fn any_partition(fs: &dyn FileSystem, path: &Path) -> Result<Option<String>, DirectoryError> {
         // Each listed entry costs a system call. So first list only the names that end in `-0`, and list all entries
         // only if that finds no partition.
         let filters: [fn(&str) -> bool; 2] = [|name| name.ends_with("-0"), |_| true];
         for is_wanted in filters {
-            let entries = self.fs.list_matching(&self.path, is_wanted).context("list", &self.path)?;
+            let entries = fs.list_matching(path, is_wanted).context("list", path)?;
             if let Some(entry) = entries.into_iter().find(|entry| partition_of(entry).is_some()) {
                 return Ok(Some(entry.name));
             }

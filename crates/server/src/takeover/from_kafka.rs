@@ -50,6 +50,17 @@ impl FromKafka {
         }
         let directories = NodeDirectories::lock(config)?;
         let owner = directories.owner()?;
+        let Some(stage) = FromKafka::stage(&directories, owner)? else { return Ok(None) };
+        Ok(Some(FromKafka { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
+    }
+
+    /// Whether [`FromKafka::find`] would find a takeover. Has its errors, but locks nothing.
+    pub fn is_pending(config: &ServerConfig) -> Result<bool, TakeoverError> {
+        let directories = NodeDirectories::read(config);
+        Ok(FromKafka::stage(&directories, directories.owner()?)?.is_some())
+    }
+
+    fn stage(directories: &NodeDirectories, owner: Owner) -> Result<Option<Stage>, TakeoverError> {
         let stage = match owner {
             Owner::Raftsman => return Ok(None),
             Owner::Leaving => {
@@ -68,7 +79,7 @@ impl FromKafka {
             Owner::Kafka => Stage::Ready,
             Owner::Arriving => Stage::Claimed,
         };
-        Ok(Some(FromKafka { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
+        Ok(Some(stage))
     }
 
     /// Blocks, without a timeout, until the cluster belongs to Raftsman and this node can start normally. `socket`
