@@ -211,8 +211,10 @@ fn a_rewind_waits_for_consumers_of_the_diverged_records_and_can_be_failed_over()
         consumer.poll(WAIT_TIMEOUT).await?.iter().for_each(|record| consumer.processed(record));
         consumer.commit().await?;
         let side = Side(new.0.clone());
-        let waiting =
-            move || side.wait_for_output("link rewind east --timeout-ms 1500", "local: The group has members");
+        let waiting = move || {
+            side.wait_for_output("link rewind east --timeout-ms 1500", "local: The group has members");
+            assert_has(&side.failing_health_check(), &["Link error: east: local: The group has members"]);
+        };
         tokio::task::spawn_blocking(waiting).await.unwrap();
         let side = Side(new.0.clone());
         tokio::task::spawn_blocking(move || side.run("link failover east")).await.unwrap();

@@ -149,7 +149,8 @@ impl Synchronizer {
                 sync.updates.extend(reports.map(|it| advanced(topic.id, mirror, LinkState::Following, it)));
                 sync.topics.extend(source.cloned());
                 notes.extend(source.is_none().then(|| {
-                    note(NoteKind::Waiting, &topic.name, "The old copy is kept until the source topic can be read.")
+                    let message = "The old copy is kept until the source topic can be read.";
+                    LinkNote { is_problem: true, ..note(NoteKind::Waiting, &topic.name, message) }
                 }));
             } else if mirror.state.follows() {
                 sync.topics.extend(source.filter(|source| !is_aligned(image, topic, source)).cloned());

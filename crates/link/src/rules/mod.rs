@@ -22,7 +22,10 @@ use raftsman_protocol::messages::describe_links::{DescribedLink, DescribedMirror
 /// A note for the link's account. Its kind decides whether it is a problem.
 pub fn note(kind: NoteKind, subject: &str, message: &str) -> LinkNote {
     let is_problem = is_left_out(kind, subject)
-        || matches!(kind, NoteKind::SourceGrew | NoteKind::FailedOver | NoteKind::GroupAhead);
+        || matches!(
+            kind,
+            NoteKind::SourceGrew | NoteKind::FailedOver | NoteKind::GroupAhead | NoteKind::RewindingGroup
+        );
     LinkNote {
         kind: kind.name().into(),
         subject: Str::copy_from(subject),
