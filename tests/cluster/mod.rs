@@ -7,6 +7,7 @@ pub mod backup;
 mod bad_input;
 mod bad_start;
 mod balance;
+mod copies;
 #[cfg(target_env = "gnu")]
 mod counts;
 mod failed_directories;

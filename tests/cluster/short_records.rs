@@ -6,7 +6,7 @@ use raftsman_client::{Client, ClientOptions, ProducerRecord, TransactionOptions,
 use raftsman_testkit::{TemporaryCluster, WAIT_TIMEOUT, raftsman_binary, wait_until};
 use tokio::runtime::Runtime;
 
-fn start(flags: &str) -> TemporaryCluster {
+pub fn start(flags: &str) -> TemporaryCluster {
     TemporaryCluster::start(&mut TemporaryCluster::command(&format!("--nodes 1 {flags}")))
 }
 
@@ -15,7 +15,7 @@ fn servers(cluster: &TemporaryCluster) -> &str {
 }
 
 /// Runs a script in the cluster's directory. Returns the exit code, and standard output followed by standard error.
-fn run(cluster: &TemporaryCluster, script: &str) -> (Option<i32>, String) {
+pub fn run(cluster: &TemporaryCluster, script: &str) -> (Option<i32>, String) {
     let mut shell = Command::new("sh");
     shell.args(["-ec", &format!("raftsman() {{ \"$0\" \"$@\"; }}\n{script}")]).arg(raftsman_binary());
     shell.current_dir(cluster.directory()).env_clear().env("KAFKA_BOOTSTRAP_SERVERS", servers(cluster));
@@ -23,7 +23,7 @@ fn run(cluster: &TemporaryCluster, script: &str) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
-fn check(cluster: &TemporaryCluster, steps: &[(&str, i32, &str)]) {
+pub fn check(cluster: &TemporaryCluster, steps: &[(&str, i32, &str)]) {
     for (script, code, expected) in steps {
         let (exit_code, printed) = run(cluster, script);
         assert!(exit_code == Some(*code) && printed.contains(expected), "{script}: {exit_code:?}\n{printed}");

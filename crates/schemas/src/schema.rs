@@ -5,7 +5,7 @@ use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSch
 use crate::json::JsonSchema;
 use crate::memory::Turn;
 use crate::protobuf::ProtobufSchema;
-use crate::readable::Notation;
+use crate::readable::{InputNotation, Notation};
 
 const PARSING_MEMORY_PER_BYTE: usize = 128;
 
@@ -150,29 +150,29 @@ impl Schema {
         }
     }
 
-    /// An example for [`encode_readable`](Self::encode_readable), or `None` if the schema has no small value.
+    /// An example for [`encode_input`](Self::encode_input), or `None` if the schema has no small value.
     /// An example for JSON Schema can violate keywords such as `pattern` and `not`.
     pub fn sample(&self) -> Option<String> {
         in_dialect!(self, it => it.sample()).map(|json| json.to_string())
     }
 
-    /// The reverse of [`decode_readable`](Self::decode_readable).
-    pub fn encode_readable(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        match self {
-            Schema::Avro(schema) => schema.encode_from(json, Some(Notation::Readable)),
-            other => other.encode(json),
+    /// Encodes a user's JSON for the commands, the console and the REST proxy. `message` names a Protobuf message,
+    /// and is by default the first.
+    pub fn encode_input(
+        &self,
+        json: &str,
+        notation: InputNotation,
+        message: Option<&str>,
+    ) -> Result<Vec<u8>, InvalidPayload> {
+        match (self, message) {
+            (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, json),
+            (_, Some(_)) => Err(InvalidPayload("the schema is not Protobuf: name no message".to_owned())),
+            (Schema::Avro(schema), None) => schema.encode_from(json, notation),
+            (other, None) => other.encode(json),
         }
     }
 
-    /// Accepts the JSON of [`encode`](Self::encode) and of [`encode_readable`](Self::encode_readable),
-    /// but rejects JSON that has different meanings in the two.
-    pub fn encode_either(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        match self {
-            Schema::Avro(schema) => schema.encode_from(json, None),
-            other => other.encode(json),
-        }
-    }
-
+    /// The reverse of [`decode`](Self::decode). For JSON from users, see [`encode_input`](Self::encode_input).
     pub fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
         in_dialect!(self, it => it.encode(json))
     }

@@ -25,6 +25,20 @@ fn records_are_written_and_read_over_http() {
     all_of_that_is_counted(&proxy);
     no_record_is_skipped(&proxy);
     members_share_partitions_and_find_new_topics(&proxy);
+    an_amount_is_stored_in_either_notation(&proxy.in_format("avro"));
+}
+
+fn an_amount_is_stored_in_either_notation(proxy: &ProxyClient) {
+    let schema = r#"{"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}"#;
+    let body = |value: Value| json!({ "value_schema": schema, "records": [{ "value": value }] });
+    for value in [json!(12.5), json!("12.50"), json!("\u{4}â"), json!("09")] {
+        proxy.post("/topics/prices", &body(value));
+    }
+    assert_eq!(proxy.code("POST", "/topics/prices", &body(json!("9.99")).to_string()), 42205);
+    assert_eq!(
+        values(&proxy.read(&proxy.subscriber("prices", "prices"), 1_000, 4)),
+        ["\u{4}â", "\u{4}â", "\u{4}â", "09"]
+    );
 }
 
 fn each_format_comes_back_as_it_was_written(proxy: &ProxyClient) {

@@ -1,5 +1,6 @@
 //! A format, two schemas and a value, with zero bytes between them.
 
+use raftsman_schemas::readable::InputNotation::LikelyReadable;
 use raftsman_schemas::{Format, Schema};
 
 pub(super) fn run(data: &[u8]) {
@@ -20,8 +21,8 @@ pub(super) fn run(data: &[u8]) {
     }
     let value = parts.next().unwrap_or_default();
     drop((schema.validate(value), schema.decode(value), schema.record_name(value)));
-    drop(schema.decode_readable(value).and_then(|json| schema.encode_readable(&json)));
-    drop(schema.encode_readable(&String::from_utf8_lossy(value)));
+    drop(schema.decode_readable(value).and_then(|json| schema.encode_input(&json, LikelyReadable, None)));
+    drop(schema.encode_input(&String::from_utf8_lossy(value), LikelyReadable, None));
     if let Ok(payload) = schema.encode(&String::from_utf8_lossy(value)) {
         assert_eq!(schema.validate(&payload), Ok(()), "what was encoded is valid");
     }

@@ -3,11 +3,13 @@
 //! them.
 //!
 //! `model` has the types. `parse` and `print` turn a schema's text into them and back,
-//! `compatibility` compares two schemas, and `read` and `write` handle payloads.
+//! `compatibility` compares two schemas, and `read` and `write` handle payloads. `input` chooses the notation for `write`.
 
 mod compatibility;
+mod decimals;
 mod defaults;
 mod fault;
+mod input;
 mod logical;
 mod model;
 mod parse;
@@ -25,7 +27,7 @@ use crate::format::{
 };
 use crate::memory::{Turn, admit_ordered};
 use crate::ordered::Json;
-use crate::readable::Notation;
+use crate::readable::{InputNotation, Notation};
 
 /// What is checked beyond the structure of a schema.
 #[derive(Clone, Copy, PartialEq)]
@@ -86,17 +88,12 @@ impl AvroSchema {
         read::decode(&self.model, payload, notation).map_err(|fault| self.invalid(fault))
     }
 
-    /// Without a notation, JSON whose meaning depends on it is rejected.
-    pub(crate) fn encode_from(&self, json: &str, notation: Option<Notation>) -> Result<Vec<u8>, InvalidPayload> {
+    pub(crate) fn encode_from(&self, json: &str, notation: InputNotation) -> Result<Vec<u8>, InvalidPayload> {
         let _turn = admit_ordered(json)?;
         // An empty array at the greatest depth is one more level of JSON.
         let value = Json::parse(json, MAX_PAYLOAD_DEPTH + 1)
             .map_err(|error| InvalidPayload(format!("the value is not valid JSON: {error}")))?;
-        let payload = match notation {
-            Some(notation) => write::encode(&self.model, &value, json.len(), notation),
-            None => write::encode_either(&self.model, &value, json.len()),
-        };
-        let payload = payload.map_err(|fault| self.invalid(fault))?;
+        let payload = input::encode(&self.model, &value, json.len(), notation).map_err(|fault| self.invalid(fault))?;
         // What is written has to be within the limits of reading.
         self.validate(&payload)?;
         Ok(payload)
@@ -145,6 +142,6 @@ impl Dialect for AvroSchema {
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
-        self.encode_from(json, Some(Notation::Standard))
+        self.encode_from(json, InputNotation::Standard)
     }
 }

@@ -3,6 +3,7 @@
 
 use raftsman_types::listed;
 
+use super::decimals::Decimals;
 use super::fault::{Fault, MAX_LISTED, quote, summary};
 use super::model::{Kind, Model, Record, TypeId, Union};
 use super::text;
@@ -21,32 +22,12 @@ const STEPS_PER_BYTE: usize = 16;
 /// How much of a string or a number counts as a step.
 const BYTES_PER_STEP: usize = 16;
 
-pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> Result<Vec<u8>, Fault> {
-    write(model, value, json_bytes, notation).map(|(payload, _)| payload)
-}
-
-/// Encodes a value whose notation is unknown, if it has only one meaning.
-pub(super) fn encode_either(model: &Model, value: &Json, json_bytes: usize) -> Result<Vec<u8>, Fault> {
-    let ambiguous = |what: &str| {
-        Fault::new(format!(
-            "{what} set \"notation\" to \"standard\" (Avro's JSON encoding) or \"readable\" (as the console shows it)"
-        ))
-    };
-    let readable = || encode(model, value, json_bytes, Notation::Readable);
-    match write(model, value, json_bytes, Notation::Standard) {
-        Err(_) | Ok((_, Decimals { are_numbers: true, .. })) => readable(),
-        Ok((_, Decimals { like_an_amount: Some(text), .. })) => Err(ambiguous(&format!(
-            "the decimal {text} is ambiguous: a short string can be a typed amount or the decimal's bytes. Send a \
-             JSON number without quotes, or"
-        ))),
-        Ok((standard, _)) => match readable() {
-            Ok(readable) if readable != standard => Err(ambiguous("a UUID or a union's value is ambiguous;")),
-            _ => Ok(standard),
-        },
-    }
-}
-
-fn write(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> Result<(Vec<u8>, Decimals), Fault> {
+pub(super) fn write(
+    model: &Model,
+    value: &Json,
+    json_bytes: usize,
+    notation: Notation,
+) -> (Result<Vec<u8>, Fault>, Decimals) {
     let mut writer = Writer {
         model,
         output: Vec::new(),
@@ -54,58 +35,15 @@ fn write(model: &Model, value: &Json, json_bytes: usize, notation: Notation) -> 
         steps_left: STEPS + json_bytes * STEPS_PER_BYTE,
         decimals: Decimals::default(),
     };
-    writer.value(model.root, value, Context { depth: 0, is_default: false, notation })?;
+    if let Err(fault) = writer.value(model.root, value, Context { depth: 0, is_default: false, notation }) {
+        return (Err(fault), writer.decimals);
+    }
     // Serializers write a schema that is just `bytes` without a length.
     if matches!(model[model.root].kind, Kind::Bytes) {
         let last_of_length = writer.output.iter().take_while(|byte| **byte >= 0x80).count();
         writer.output.drain(..=last_of_length);
     }
-    Ok((writer.output, writer.decimals))
-}
-
-/// Evidence on whether the decimals that were written as bytes were meant as bytes.
-#[derive(Clone, Default)]
-struct Decimals {
-    /// The first one that a person may have typed, quoted.
-    like_an_amount: Option<String>,
-    /// Whether one has the digits of its scale, as `"12.50"` has, or is no value of its type when taken as bytes.
-    are_numbers: bool,
-}
-
-impl Decimals {
-    fn note(&mut self, logical: Logical, text: &str) {
-        let Ok(bytes) = latin1(text) else { return };
-        self.are_numbers |= !match logical {
-            Logical::Decimal { precision: None, .. } => !bytes.is_empty(),
-            Logical::Decimal { precision: Some(digits), .. } => {
-                // The conversion takes quadratic time, and texts this long are not typed numbers.
-                bytes.len() > 64 || Decimal::from_bytes(&bytes, 0).is_some_and(|it| it.precision() <= digits)
-            }
-            // The zigzag length of the unscaled value, that value, and the scale.
-            Logical::BigDecimal => bytes.first().is_some_and(|it| it % 2 == 0 && usize::from(it / 2) + 1 < bytes.len()),
-            _ => return,
-        };
-        self.are_numbers |= matches!(logical, Logical::Decimal { scale, .. } if has_scale(text, scale));
-        if self.like_an_amount.is_none() && looks_typed(text) {
-            self.like_an_amount = Some(quote(text));
-        }
-    }
-}
-
-/// Whether the text is digits, a point, and `scale` more digits.
-fn has_scale(text: &str, scale: i32) -> bool {
-    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let parts = text.strip_prefix(['-', '+']).unwrap_or(text).split_once('.');
-    parts.is_some_and(|(whole, places)| {
-        is_digits(whole) && is_digits(places) && i32::try_from(places.len()) == Ok(scale)
-    })
-}
-
-/// Whether the text may be an amount, even a mistyped one such as `£1,5`, or a placeholder such as `N/A`.
-fn looks_typed(text: &str) -> bool {
-    let is_printable = |text: &str| !text.contains(char::is_control);
-    (text.is_ascii() && is_printable(text))
-        || (text.contains(|c: char| c.is_ascii_digit()) && is_printable(text.trim()))
+    (Ok(writer.output), writer.decimals)
 }
 
 #[derive(Clone, Copy)]
@@ -154,8 +92,10 @@ impl Writer<'_> {
                 .logical(logical, &expected.kind, text)
                 .map_err(|why| Fault::new(format!("{why} (found {})", summary(value))));
         }
-        if let (Some(logical), Json::String(text), false) = (expected.logical, value, context.is_default) {
-            self.decimals.note(logical, text);
+        if let (Some(logical), Json::String(text), false) = (expected.logical, value, context.is_default)
+            && let Ok(bytes) = latin1(text)
+        {
+            self.decimals.note(logical, text, &bytes);
         }
         let misfit = || Fault::new(format!("expected {}, found {}", expected.describe(), summary(value)));
         let inner = Context { depth: context.depth + 1, ..context };

@@ -71,7 +71,8 @@ impl Encoder<'_> {
                 return Ok(FieldMask { paths }.encode_to_vec());
             }
             _ => {
-                let fields = logical::fields(&message.full_name, json.as_str().unwrap_or_default());
+                let text = if let Json::String(text) | Json::Number(text) = json { text.as_str() } else { "" };
+                let fields = logical::fields(&message.full_name, text);
                 let fields = fields.map_err(|what| expected(what, json))?.to_string();
                 return self.message(message, &Json::parse(&fields, 1).map_err(|error| error.to_string())?, depth);
             }

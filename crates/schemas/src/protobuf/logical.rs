@@ -29,7 +29,7 @@ pub fn fields(message: &str, text: &str) -> Result<serde_json::Value, &'static s
                 let value = BASE64_STANDARD.encode(it.to_bytes(it.scale, None).ok()?);
                 Some(json!({ "value": value, "precision": it.precision(), "scale": it.scale }))
             })
-            .ok_or("a decimal in quotes, like \"12.50\""),
+            .ok_or(Decimal::EXPECTED),
         "google.type.Date" => time::date(text)
             .map(|it| json!({ "year": it.year(), "month": it.month(), "day": it.day() }))
             .ok_or("a date like \"2024-05-01\""),

@@ -30,3 +30,17 @@ pub(crate) enum Notation {
     /// With logical types as what they mean, and nullable fields without a union wrapper.
     Readable,
 }
+
+/// What is known of the notation of a user's JSON. It matters for Avro, where the decimal `"12"` is a number in the
+/// readable notation, and two bytes in the standard one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum InputNotation {
+    /// The user has chosen the standard notation.
+    Standard,
+    /// Either notation, and in doubt the standard one, as Confluent's interfaces expect.
+    LikelyStandard,
+    /// Either notation, and in doubt the readable one.
+    LikelyReadable,
+    /// Either notation. JSON with two meanings is rejected.
+    Unknown,
+}

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use raftsman_schemas::readable::InputNotation::{LikelyReadable, LikelyStandard, Unknown};
 use raftsman_schemas::readable::{FieldFilter, FieldPath, Primitive, connect};
 use raftsman_schemas::{Format, Schema};
 
@@ -62,7 +63,7 @@ fn avro_values_are_shown_and_written_as_what_they_mean() {
         let payload = schema.encode(&json(standard)).unwrap();
         assert_eq!(schema.decode(&payload).unwrap(), json(standard));
         assert_eq!(schema.decode_readable(&payload).unwrap(), json(readable));
-        assert_eq!(schema.encode_readable(&json(readable)).unwrap(), payload, "{readable}");
+        assert_eq!(schema.encode_input(&json(readable), LikelyReadable, None).unwrap(), payload, "{readable}");
     }
 }
 
@@ -97,7 +98,7 @@ fn typed_values_are_stored_exactly_or_rejected() {
         (&logical("string", "uuid"), "'7'", Err("a UUID")),
     ] {
         let schema = avro(schema);
-        let stored = schema.encode_readable(&json(typed));
+        let stored = schema.encode_input(&json(typed), LikelyReadable, None);
         match outcome {
             Ok(shown) => assert_eq!(schema.decode_readable(&stored.unwrap()).unwrap(), json(shown)),
             Err(reason) => assert!(stored.unwrap_err().to_string().contains(reason), "{typed}"),
@@ -142,14 +143,51 @@ fn without_a_notation_only_unambiguous_values_are_stored() {
         (&uuid, &UUID.replace('-', ""), None),
     ] {
         let schema = avro(schema);
-        match (schema.encode_either(&json(given)), stored) {
+        match (schema.encode_input(&json(given), Unknown, None), stored) {
             (Ok(payload), Some(shown)) => assert_eq!(schema.decode_readable(&payload).unwrap(), json(shown)),
             (Err(error), None) => assert!(error.to_string().contains("is ambiguous"), "{given}: {error}"),
             (outcome, _) => panic!("{given}: {outcome:?}"),
         }
     }
-    assert!(avro(MONEY).encode_either(&json("'09'")).unwrap_err().to_string().contains("Send a JSON number"));
-    assert!(avro(MONEY).encode_either(&json("'12,50'")).unwrap_err().to_string().contains("such as 12.50"));
+    assert!(
+        avro(MONEY).encode_input(&json("'09'"), Unknown, None).unwrap_err().to_string().contains("Send a JSON number")
+    );
+    assert!(
+        avro(MONEY).encode_input(&json("'12,50'"), Unknown, None).unwrap_err().to_string().contains("such as 12.50")
+    );
+}
+
+#[test]
+fn every_interface_stores_the_same_amount_or_none() {
+    let schema = avro(&format!("{{'type':'array','items':['null',{}]}}", MONEY.replace('6', "10")));
+    let store = |given: &str, notation| {
+        let payload = schema.encode_input(&json(given), notation, None).map_err(|why| why.0)?;
+        Ok::<_, String>(schema.decode_readable(&payload).unwrap())
+    };
+    for notation in [LikelyStandard, LikelyReadable, Unknown] {
+        for given in ["[12.5]", "['12.50']", "[{'bytes':12.5}]", r"[{'bytes':'\u0004â'}]"] {
+            assert_eq!(store(given, notation).as_deref(), Ok("[12.50]"), "{given} {notation:?}");
+        }
+        assert_eq!(store("['Né']", notation).as_deref(), Ok("[202.01]"));
+        for (given, reason) in
+            [("[12.505]", "decimal places"), ("['12,50']", "such as 12.50"), (r"['\u0004abcde']", "precision")]
+        {
+            assert!(store(given, notation).unwrap_err().contains(reason), "{given} {notation:?}");
+        }
+    }
+    for given in ["['12.5']", "['9.99']", "['1,5']"] {
+        assert!(store(given, LikelyStandard).unwrap_err().contains("Send a JSON number"), "{given}");
+    }
+    assert_eq!(store(r"['\u00009.5']", LikelyStandard).as_deref(), Ok("[37473.81]"));
+    assert_eq!(store(r"['09','\u0004â']", LikelyReadable).as_deref(), Ok("[123.45,12.50]"));
+}
+
+#[test]
+fn standard_decimals_keep_their_meaning_although_they_look_like_text() {
+    let schema = avro(MONEY);
+    for bytes in (0x2000..0x4000).map(i16::to_be_bytes) {
+        assert_eq!(schema.encode_input(&schema.decode(&bytes).unwrap(), LikelyStandard, None).unwrap(), bytes);
+    }
 }
 
 #[test]
@@ -159,7 +197,8 @@ fn protobuf_decimals_and_dates_are_strings() {
         message M { confluent.type.Decimal a = 1; google.type.Date b = 2; google.type.TimeOfDay c = 3; int32 n = 4; }";
     let schema = Schema::parse(Format::Protobuf, &json(text), &[]).unwrap();
     let readable = json("{'a':'12.50','b':'2024-05-01','c':'14:00:00','n':0}");
-    let payload = schema.encode_readable(&readable).unwrap();
+    let payload = schema.encode_input(&readable, LikelyReadable, None).unwrap();
+    assert_eq!(schema.encode_input(&readable.replace(r#""12.50""#, "12.50"), LikelyStandard, None).unwrap(), payload);
     let standard =
         "{'a':{'value':'BOI=','precision':4,'scale':2},'b':{'year':2024,'month':5,'day':1},'c':{'hours':14}}";
     assert_eq!(schema.decode(&payload).unwrap(), json(standard));

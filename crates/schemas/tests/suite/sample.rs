@@ -1,12 +1,13 @@
 //! Sample values.
 
+use raftsman_schemas::readable::InputNotation::LikelyReadable;
 use raftsman_schemas::{Format, Schema};
 use serde_json::{Value, json};
 
 fn valid_sample(format: Format, text: &str) -> Value {
     let schema = Schema::parse(format, text, &[]).expect("the schema is valid");
     let sample = schema.sample().expect("the schema has a sample");
-    schema.encode_readable(&sample).unwrap_or_else(|why| panic!("{sample}: {why}"));
+    schema.encode_input(&sample, LikelyReadable, None).unwrap_or_else(|why| panic!("{sample}: {why}"));
     serde_json::from_str(&sample).expect("the sample is valid")
 }
 

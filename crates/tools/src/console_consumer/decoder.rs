@@ -61,26 +61,55 @@ impl Decoder {
     /// # Errors
     /// The registry does not respond to a request about a schema. That is not the fault of the record.
     pub async fn fetch(&mut self, record: &ConsumerRecord, parts: impl Iterator<Item = Part>) -> Result<(), Failure> {
+        self.limit_cache();
+        for part in parts {
+            let Some(Ok(Framed { id, .. })) = framed(record, part).filter(|_| self.decodes(part)) else { continue };
+            self.cache((topic_subject(&record.topic, part), id)).await?;
+        }
+        Ok(())
+    }
+
+    pub fn client(&self) -> &RegistryClient {
+        &self.client
+    }
+
+    /// The schema that the ID names in a topic with the subject `near`. `None` if it is missing or unusable.
+    pub async fn schema(&mut self, near: &Subject, id: SchemaId) -> Result<Option<&Schema>, Failure> {
+        self.limit_cache();
+        self.cache((near.clone(), id)).await?;
+        Ok(self.schemas[&(near.clone(), id)].as_ref().ok())
+    }
+
+    /// The name of a fetched part's Protobuf message, unless it is the first of its schema.
+    pub fn later_message(&self, record: &ConsumerRecord, part: Part) -> Option<String> {
+        let framed = framed(record, part)?.ok()?;
+        let Ok(schema @ Schema::Protobuf(_)) = self.schemas.get(&(topic_subject(&record.topic, part), framed.id))?
+        else {
+            return None;
+        };
+        schema.record_name(&framed.payload()).filter(|_| framed.bytes().next() != Some(0))
+    }
+
+    fn limit_cache(&mut self) {
         if self.cached_bytes > MAX_CACHED_BYTES {
             (self.schemas, self.cached_bytes) = (BTreeMap::new(), 0);
         }
-        for part in parts {
-            let Some(Ok(Framed { id, .. })) = framed(record, part).filter(|_| self.decodes(part)) else { continue };
-            let key = (topic_subject(&record.topic, part), id);
-            if self.schemas.get(&key).is_some_and(|schema| schema.is_ok() || self.is_readable) {
-                continue;
-            }
-            let (schema, bytes) = match self.load(&key.0, id).await {
-                Ok((schema, bytes)) => (Ok(schema), bytes),
-                Err(error) if error.is_missing() || matches!(error, RegistryError::Unusable(_)) => {
-                    let why = error.to_string();
-                    (Err(why.clone()), why.len())
-                }
-                Err(error) => return Err(Failure::Message(format!("cannot fetch schema {id}: {error}"))),
-            };
-            self.cached_bytes += bytes + ENTRY_BYTES;
-            self.schemas.insert(key, schema);
+    }
+
+    async fn cache(&mut self, key @ (_, id): (Subject, SchemaId)) -> Result<(), Failure> {
+        if self.schemas.get(&key).is_some_and(|schema| schema.is_ok() || self.is_readable) {
+            return Ok(());
         }
+        let (schema, bytes) = match self.load(&key.0, id).await {
+            Ok((schema, bytes)) => (Ok(schema), bytes),
+            Err(error) if error.is_missing() || matches!(error, RegistryError::Unusable(_)) => {
+                let why = error.to_string();
+                (Err(why.clone()), why.len())
+            }
+            Err(error) => return Err(Failure::Message(format!("cannot fetch schema {id}: {error}"))),
+        };
+        self.cached_bytes += bytes + ENTRY_BYTES;
+        self.schemas.insert(key, schema);
         Ok(())
     }
 

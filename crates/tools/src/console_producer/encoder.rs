@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_client::ProducerRecord;
+use raftsman_schemas::readable::InputNotation;
 use raftsman_schemas::registry::wire::{Part, SchemaId, frame};
 use raftsman_schemas::registry::{Reference, Subject};
 use raftsman_schemas::{Format, Schema};
@@ -67,18 +68,30 @@ impl Encoder {
         Ok(Encoder { client, key, value })
     }
 
-    /// The schema that [`with_latest_schemas`](Encoder::with_latest_schemas) has found for values.
-    pub fn value_schema(&self) -> Option<&(i32, Schema)> {
-        self.value.as_ref()?.writers.values().next()
+    /// The schema that [`with_latest_schemas`](Encoder::with_latest_schemas) has found.
+    pub fn schema(&self, part: Part) -> Option<&(i32, Schema)> {
+        match (part, &self.key) {
+            (Part::Key, Keys::WithSchema(key)) => key.writers.values().next(),
+            (Part::Key, Keys::Plain(_)) => None,
+            (Part::Value, _) => self.value.as_ref()?.writers.values().next(),
+        }
     }
 
-    /// `None` if the part has no schema.
-    pub async fn encode_part(&mut self, part: Part, text: &[u8]) -> Result<Option<Bytes>, Failure> {
-        match (part, &mut self.key, &mut self.value) {
-            (Part::Key, Keys::WithSchema(key), _) => key.encode(&self.client, text).await.map(Some),
-            (Part::Value, _, Some(value)) => value.encode(&self.client, text).await.map(Some),
-            _ => Ok(None),
-        }
+    /// `None` if the part has no schema. Only a Protobuf schema uses `message`.
+    pub async fn encode_part(
+        &mut self,
+        part: Part,
+        text: &[u8],
+        message: Option<&str>,
+    ) -> Result<Option<Bytes>, Failure> {
+        let message = message.filter(|_| matches!(self.schema(part), Some((_, Schema::Protobuf(_)))));
+        let encoder = match (part, &mut self.key, &mut self.value) {
+            (Part::Key, Keys::WithSchema(key), _) => &mut **key,
+            (Part::Value, _, Some(value)) => value,
+            _ => return Ok(None),
+        };
+        encoder.message = message.map(str::to_owned);
+        encoder.encode(&self.client, text).await.map(Some)
     }
 
     /// Fetches and parses the schemas that were named, so that a mistake shows before the first
@@ -270,15 +283,13 @@ impl PartEncoder {
     }
 
     fn payload(&self, schema: &Schema, json: &str) -> Result<Vec<u8>, Failure> {
-        let payload = match (schema, &self.message) {
-            (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, json),
+        let notation = if self.is_readable { InputNotation::LikelyReadable } else { InputNotation::LikelyStandard };
+        let encode = |json: &str| schema.encode_input(json, notation, self.message.as_deref());
+        let mut payload = encode(json);
+        if self.is_readable && self.part == Part::Key {
             // People type a string key without quotes.
-            _ if self.is_readable && self.part == Part::Key => schema
-                .encode_readable(json)
-                .or_else(|why| schema.encode_readable(&Value::from(json).to_string()).map_err(|_| why)),
-            _ if self.is_readable => schema.encode_readable(json),
-            _ => schema.encode(json),
-        };
+            payload = payload.or_else(|why| encode(&Value::from(json).to_string()).map_err(|_| why));
+        }
         payload.map_err(|why| {
             let sample = schema.sample().filter(|_| self.is_readable);
             let hint = sample.map(|json| format!("\nExpected JSON such as {json}")).unwrap_or_default();

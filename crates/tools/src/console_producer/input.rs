@@ -1,6 +1,6 @@
 //! Lines of standard input, in the encodings and with the line ends that editors save.
 
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, BufRead, Chain, Cursor, IsTerminal, Read, Write};
 
 use raftsman_settings::syntax::encoding::Encoding;
 use tokio::sync::mpsc;
@@ -47,17 +47,44 @@ fn read_lines(input: &mut impl BufRead, prompt: impl Fn(), mut take: impl FnMut(
 
 /// Lines without their ends. UTF-16 becomes UTF-8, and other bytes stay as they are.
 pub struct Lines<R> {
-    input: R,
+    input: Chain<Cursor<Vec<u8>>, R>,
     encoding: Encoding,
+    number: usize,
     after_return: bool,
+    /// A terminal reports its end only once.
+    has_ended: bool,
 }
 
 impl<R: BufRead> Lines<R> {
-    /// Looks for a byte-order mark and takes it out.
+    /// Looks for a byte-order mark and takes it out. The mark can arrive in pieces.
     pub fn new(mut input: R) -> io::Result<Lines<R>> {
-        let (encoding, length) = Encoding::by_mark(input.fill_buf()?).unwrap_or((Encoding::Utf8, 0));
-        input.consume(length);
-        Ok(Lines { input, encoding, after_return: false })
+        let mut start = Vec::new();
+        let mut has_ended = false;
+        while !has_ended && matches!(start[..], [] | [0xef | 0xfe | 0xff] | [0xef, 0xbb]) {
+            has_ended = input.by_ref().take(1).read_to_end(&mut start)? == 0;
+        }
+        let (encoding, length) = Encoding::by_mark(&start).unwrap_or((Encoding::Utf8, 0));
+        has_ended &= start.is_empty();
+        let input = Cursor::new(start.split_off(length)).chain(input);
+        Ok(Lines { input, encoding, number: 0, after_return: false, has_ended })
+    }
+
+    /// The number of the line that was read last.
+    pub fn number(&self) -> usize {
+        self.number
+    }
+
+    /// The text through the next `\n` or `\r`. The `\n` of `\r\n` is left for the next call, because it may not be there yet.
+    pub fn next_with_end(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let line = match self.encoding {
+            _ if self.has_ended => return Ok(None),
+            Encoding::Utf8 => read_line(&mut self.input)?,
+            Encoding::Utf16(unit) => read_utf16_line(&mut self.input, unit)?,
+        };
+        self.has_ended = !matches!(line.last(), Some(b'\n' | b'\r'));
+        self.number += usize::from(!(self.after_return && line == b"\n"));
+        self.after_return = line.ends_with(b"\r");
+        Ok((!line.is_empty()).then_some(line))
     }
 }
 
@@ -65,67 +92,44 @@ impl<R: BufRead> Iterator for Lines<R> {
     type Item = io::Result<Vec<u8>>;
 
     fn next(&mut self) -> Option<io::Result<Vec<u8>>> {
-        match self.encoding {
-            Encoding::Utf8 => read_line(&mut self.input, &mut self.after_return).transpose(),
-            Encoding::Utf16(unit) => read_utf16_line(&mut self.input, unit, &mut self.after_return).transpose(),
+        let previous = self.number;
+        let mut line = self.next_with_end().transpose()?;
+        if line.is_ok() && self.number == previous {
+            line = self.next_with_end().transpose()?;
         }
+        if let Ok(line) = &mut line {
+            line.pop_if(|last| matches!(last, b'\n' | b'\r'));
+        }
+        Some(line)
     }
 }
 
-/// A line that ends with `\n`, `\r` or both. A `\n` behind a `\r` is left for the next call,
-/// because it may not be there yet.
-fn read_line(input: &mut impl BufRead, after_return: &mut bool) -> io::Result<Option<Vec<u8>>> {
+fn read_line(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
-    let mut has_line = false;
     loop {
-        let mut buffer = input.fill_buf()?;
-        if buffer.is_empty() {
-            return Ok(has_line.then_some(line));
+        let buffer = input.fill_buf()?;
+        let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+        let length = end.map_or(buffer.len(), |end| end + 1);
+        line.extend_from_slice(&buffer[..length]);
+        input.consume(length);
+        if end.is_some() || length == 0 {
+            return Ok(line);
         }
-        let skipped = usize::from(std::mem::take(after_return) && buffer[0] == b'\n');
-        buffer = &buffer[skipped..];
-        if let Some(end) = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r')) {
-            line.extend_from_slice(&buffer[..end]);
-            *after_return = buffer[end] == b'\r';
-            input.consume(skipped + end + 1);
-            return Ok(Some(line));
-        }
-        let length = buffer.len();
-        line.extend_from_slice(buffer);
-        has_line |= length > 0;
-        input.consume(skipped + length);
     }
 }
 
 /// A line of UTF-16, as UTF-8.
-fn read_utf16_line(
-    input: &mut impl BufRead,
-    unit: fn([u8; 2]) -> u16,
-    after_return: &mut bool,
-) -> io::Result<Option<Vec<u8>>> {
+fn read_utf16_line(input: &mut impl BufRead, unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
     let mut units = Vec::new();
     let mut pair = [0; 2];
-    loop {
+    while !matches!(units.last(), Some(0x0a | 0x0d)) {
         match input.read_exact(&mut pair) {
-            Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                return Ok((!units.is_empty()).then(|| String::from_utf16_lossy(&units).into_bytes()));
-            }
-            Err(error) => return Err(error),
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => break,
+            read => read?,
         }
-        let next = unit(pair);
-        match char::from_u32(next.into()) {
-            Some('\n') if std::mem::take(after_return) => {}
-            Some(end @ ('\n' | '\r')) => {
-                *after_return = end == '\r';
-                return Ok(Some(String::from_utf16_lossy(&units).into_bytes()));
-            }
-            _ => {
-                *after_return = false;
-                units.push(next);
-            }
-        }
+        units.push(unit(pair));
     }
+    Ok(String::from_utf16_lossy(&units).into_bytes())
 }
 
 #[cfg(test)]
@@ -157,7 +161,7 @@ mod tests {
             utf16(u16::to_le_bytes),
             utf16(u16::to_be_bytes),
         ] {
-            for capacity in [4, 5, 64] {
+            for capacity in [1, 2, 5, 64] {
                 assert_eq!(lines(&bytes, capacity), ["café", "", "b"], "{bytes:?} {capacity}");
             }
         }

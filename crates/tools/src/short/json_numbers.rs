@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use serde_json::Value;
+
 /// Floating point keeps this many digits of any number without an exponent.
 const SAFE_DIGITS: usize = 15;
 
@@ -50,13 +52,39 @@ fn rounded_forms(number: &str) -> [String; 3] {
 }
 
 /// Turns each number into a string of its exact value, so that a parser neither rounds it nor keeps its spelling.
-pub fn quote_all(json: &str) -> String {
+fn quote_all(json: &str) -> String {
     let (mut quoted, mut end) = (String::new(), 0);
     for range in find(json) {
         quoted.extend([&json[end..range.start], r#""\u0000"#, &normalize(&json[range.clone()]), "\""]);
         end = range.end;
     }
     quoted + &json[end..]
+}
+
+/// The same text whatever the white space, the escapes, the spelling of numbers and the order of members.
+pub fn canonical(json: &str) -> String {
+    let Ok(mut value) = serde_json::from_str::<Value>(&quote_all(json)) else { return json.trim().to_owned() };
+    value.sort_all_objects();
+    value.to_string()
+}
+
+pub fn is_same(json: &str, other: &str) -> bool {
+    json == other || canonical(json) == canonical(other)
+}
+
+/// The exact mantissa of the number for this exponent. `None` if it needs hundreds of zeros.
+pub fn spell(number: &str, min_places: u8, exponent: i32) -> Option<String> {
+    let normal = normalize(number.trim_start_matches('-'));
+    let (digits, shift) = match normal.split_once(['e', 'E']) {
+        Some((digits, own)) => (digits, own.parse::<i32>().ok()?.checked_sub(exponent)?),
+        None => ("0", 0),
+    };
+    let distance = usize::from(u8::try_from(shift.unsigned_abs()).ok()?);
+    let (zeros, places) = if shift < 0 { (0, distance) } else { (distance, 0) };
+    let digits = "0".repeat((places + 1).saturating_sub(digits.len())) + digits + &"0".repeat(zeros);
+    let (whole, fraction) = digits.split_at(digits.len() - places);
+    let sign = if number.starts_with('-') { "-" } else { "" };
+    Some(format!("{sign}{whole}.{fraction:0<0$}", usize::from(min_places)).trim_end_matches('.').to_owned())
 }
 
 /// The numbers that floating point would change.

@@ -4,6 +4,7 @@ pub mod consume;
 mod group_lookup;
 mod group_report;
 pub mod groups;
+mod json_layout;
 mod json_numbers;
 mod position;
 pub mod produce;
@@ -18,6 +19,8 @@ use clap::Args;
 use raftsman_client::{Client, OffsetAt, Offsets, TopicMetadata};
 use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
+
+pub use position::time_or_age_ms;
 
 use crate::addressing::{ClusterArguments, SERVERS, Target};
 use crate::failure::Failure;

@@ -33,6 +33,11 @@ pub fn time_ms(text: &str) -> Result<i64, &'static str> {
         .ok_or("expected a time such as 2025-05-17T08:30+02:00 or @1747463400")
 }
 
+pub fn time_or_age_ms(text: &str) -> Result<i64, &'static str> {
+    let time = time_ms(text).ok().or_else(|| relative_time_ms(text, now_ms()));
+    time.ok_or("expected a time such as 2026-05-17T08:30, or an age such as -1h")
+}
+
 pub fn duration_ms(text: &str) -> Result<i64, &'static str> {
     let duration = if text.trim() == "0" { Some(0) } else { age_ms(&text.to_ascii_lowercase()) };
     duration.ok_or("expected a duration with a unit, such as 500ms, 30s, 5m, 1h30m or 7d")

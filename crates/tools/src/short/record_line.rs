@@ -2,7 +2,8 @@
 //!
 //! Where the JSON of a key or value does not determine its bytes, `NAME_stored` has them in base64. `NAME_checksum`
 //! then covers the JSON, so that an edit of it is not overridden by the old bytes. `NAME_long_numbers` lists the
-//! numbers that floating point would change, so that rounding does not pass for an edit.
+//! numbers that floating point would change, so that rounding does not pass for an edit. `NAME_layout` restores
+//! stored JSON that a tool has reformatted.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -16,7 +17,8 @@ use raftsman_schemas::readable::{Primitive, connect};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::json_numbers::{find_rounded, long_numbers, quote_all};
+use super::json_layout::{self, Layout};
+use super::json_numbers::{canonical, find_rounded, is_same, long_numbers};
 use super::record::{CONNECT, Data, DecodedRecord, PRIMITIVE, SCHEMA};
 
 /// The line, without its end.
@@ -41,6 +43,7 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
     let (encoding, json) = match data {
         Data::Null => ("null", "null".to_owned()),
         Data::Decoded(encoding, json) => (*encoding, json.clone()),
+        Data::Message(_, json) => (SCHEMA, json.clone()),
         Data::Stored(bytes) => match str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) {
             None => ("base64", Value::from(BASE64_STANDARD.encode(bytes)).to_string()),
             Some(text) => match as_json(bytes) {
@@ -55,33 +58,58 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
     if !long.is_empty() {
         members = format!(r#"{members},"{name}_long_numbers":{}"#, Value::from_iter(long));
     }
-    match (encoding, stored) {
-        ("text" | "base64", _) | (_, None) => members,
-        ("json", Some(bytes)) if bytes == json.trim().as_bytes() => members,
-        (_, Some(bytes)) => {
+    if let Data::Message(message, _) = data {
+        members = format!(r#"{members},"{name}_message":{}"#, Value::from(&**message));
+    }
+    let Some(bytes) = stored.filter(|_| !matches!(encoding, "text" | "base64")) else { return members };
+    match (encoding == "json" && bytes == json.trim().as_bytes()).then(|| json_layout::describe(&json)) {
+        // The bytes of a key choose its partition, so it must also survive tools that shuffle members.
+        Some(Layout::Plain(_)) if name != "key" => members,
+        Some(Layout::Plain(layout) | Layout::Described(layout)) => {
+            format!(r#"{members},"{name}_layout":{}"#, Value::from(layout))
+        }
+        Some(Layout::Irregular) | None => {
             let (bytes, checksum) = (BASE64_STANDARD.encode(bytes), checksum(&json));
             format!(r#"{members},"{name}_stored":"{bytes}","{name}_checksum":{checksum}"#)
         }
     }
 }
 
-/// Independent of white space, escapes, the spelling of numbers and the order of members, which tools such as jq change.
 fn checksum(json: &str) -> u32 {
-    match serde_json::from_str::<Value>(&quote_all(json)) {
-        Ok(mut value) => {
-            value.sort_all_objects();
-            crc32(value.to_string().as_bytes())
-        }
-        Err(_) => crc32(json.trim().as_bytes()),
-    }
+    crc32(canonical(json).as_bytes())
 }
 
-/// Whether a key or value is still to be encoded with the topic's schema.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Whether the stored bytes are the JSON in this encoding. A checksum misses some edits, and any of the encoding.
+fn is_shown_as(stored: &[u8], encoding: &str, json: &str) -> bool {
+    let shown = match encoding {
+        "json" if !stored.contains(&0) => Some(as_json(stored).replace(['\n', '\r'], " ")),
+        CONNECT => connect::decode(stored),
+        PRIMITIVE => Primitive::guess(stored).and_then(|format| format.decode(stored).ok()),
+        _ => None,
+    };
+    shown.is_some_and(|shown| is_same(&shown, json))
+}
+
+/// What a schema has decoded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Meaning {
+    pub json: String,
+    /// A Protobuf message that is not the first of its schema.
+    pub message: Option<String>,
+}
+
+/// What a key or value needs from the target's registry.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UsesSchema {
     Never,
+    /// It is text, to be encoded if the topic has a schema.
     IfRegistered,
-    Always,
+    /// It is edited JSON, to be encoded as this Protobuf message or the first.
+    Always(Option<String>),
+    /// It is stored bytes, which must keep their meaning.
+    Copied(Meaning),
+    /// It is stored bytes that were not decoded, and may name a schema.
+    Unknown,
 }
 
 #[derive(Debug)]
@@ -91,13 +119,21 @@ pub struct RecordLine {
     /// For the key and the value.
     pub uses_schema: [UsesSchema; 2],
     pub is_aborted: bool,
+    pub source_topic: Option<String>,
 }
 
 /// Whether the text looks like the output of [`write`].
 pub fn is_record_line(text: &str) -> bool {
-    text.starts_with(r#"{"topic":"#)
-        && members(text).filter(|(name, _)| matches!(&**name, "offset" | "key_encoding" | "value_encoding")).count()
-            == 3
+    text.starts_with(r#"{"topic":"#) && has_written_members(text)
+}
+
+/// Whether a tool has put blanks between the tokens of a line from [`write`], as Python does.
+pub fn has_added_blanks(line: &str) -> bool {
+    !line.contains(r#""value_encoding":""#) && has_written_members(line)
+}
+
+fn has_written_members(line: &str) -> bool {
+    members(line).filter(|(name, _)| matches!(&**name, "offset" | "key_encoding" | "value_encoding")).count() == 3
 }
 
 /// A line needs only `value`. Without an encoding, a string is text, and other data is JSON.
@@ -130,8 +166,9 @@ pub fn read(line: &str) -> Result<RecordLine, String> {
         Some("aborted") => true,
         Some(_) => return Err("the record may still be aborted; copy with `consume --read-committed`".to_owned()),
     };
-    object.0.retain(|name, _| name != "topic" && name != "offset");
-    object.finish().map(|()| RecordLine { record, uses_schema: [key_schema, value_schema], is_aborted })
+    let source_topic = object.take("topic").and_then(|json| serde_json::from_str(json).ok());
+    object.take("offset");
+    object.finish().map(|()| RecordLine { record, uses_schema: [key_schema, value_schema], is_aborted, source_topic })
 }
 
 /// The members that have not been read yet.
@@ -167,22 +204,36 @@ impl<'a> Object<'a> {
         let base64 = |text: String| BASE64_STANDARD.decode(text).map_err(|why| format!("{name} is not base64: {why}"));
         let stored = self.text(&format!("{name}_stored"))?.map(base64).transpose()?;
         let expected = self.number::<u32>(&format!("{name}_checksum"))?;
-        let is_intact = expected.is_some_and(|expected| expected == checksum(json.unwrap_or("null")));
-        self.check_numbers(name, json.unwrap_or("null"))?;
+        let layout = self.text(&format!("{name}_layout"))?;
+        let message = self.text(&format!("{name}_message"))?;
+        let shown = json.unwrap_or("null");
+        let is_intact = expected.is_some_and(|expected| expected == checksum(shown));
+        self.check_numbers(name, shown)?;
         let no_original = || format!("the {name} was decoded, and its stored bytes are missing; use `consume --raw`");
         let (bytes, uses_schema) = match (json, encoding.as_deref(), stored) {
-            (.., Some(stored)) if is_intact => (stored, UsesSchema::Never),
+            (_, Some(SCHEMA), Some(stored)) if is_intact => {
+                (stored, UsesSchema::Copied(Meaning { json: shown.to_owned(), message }))
+            }
+            (_, None, Some(stored)) if is_intact => (stored, UsesSchema::Unknown),
+            (_, Some(encoding), Some(stored)) if is_intact && is_shown_as(&stored, encoding, shown) => {
+                (stored, UsesSchema::Never)
+            }
             (None, ..) => return Ok((None, UsesSchema::Never)),
-            (Some(json), Some(SCHEMA), _) => (json.into(), UsesSchema::Always),
+            (Some(json), Some(SCHEMA), _) => (json.into(), UsesSchema::Always(message)),
             (Some(json), Some(CONNECT), stored) => {
                 (connect::encode(&stored.ok_or_else(no_original)?, json)?, UsesSchema::Never)
             }
             (Some(json), Some(PRIMITIVE), stored) => {
                 (stored.as_deref().and_then(Primitive::guess).ok_or_else(no_original)?.encode(json)?, UsesSchema::Never)
             }
-            (Some(json), Some("base64"), _) => (base64(string(json, name)?)?, UsesSchema::Never),
+            (Some(json), Some("base64"), _) => (base64(string(json, name)?)?, UsesSchema::Unknown),
             (Some(json), None | Some("text" | "json" | "null"), _) => {
-                let text = if json.starts_with('"') { string(json, name)? } else { json.to_owned() };
+                let restored = || layout.and_then(|layout| json_layout::apply(&layout, json));
+                let text = if json.starts_with('"') {
+                    string(json, name)?
+                } else {
+                    restored().unwrap_or_else(|| json.to_owned())
+                };
                 (text.into_bytes(), if encoding.is_none() { UsesSchema::IfRegistered } else { UsesSchema::Never })
             }
             (_, Some(other), _) => return Err(format!("{name}_encoding must be text, json or base64, not {other:?}")),
@@ -217,7 +268,7 @@ mod tests {
     use super::*;
 
     fn value_of(line: &str) -> Result<(Option<Bytes>, UsesSchema), String> {
-        read(line).map(|line| (line.record.value, line.uses_schema[1]))
+        read(line).map(|line| (line.record.value, line.uses_schema[1].clone()))
     }
 
     #[test]
@@ -239,11 +290,23 @@ mod tests {
         let line = |data: Data<'_>| format!("{{{}}}", write_part("value", &data, Some(b"\0\0\0\x07")));
         let decoded = line(Data::Decoded(SCHEMA, r#"{"b":1.50,"a":"\u00e4"}"#.to_owned()));
         let reformatted = serde_json::from_str::<Value>(&decoded).unwrap().to_string();
-        assert_eq!(value_of(&reformatted), Ok((Some("\0\0\0\x07".into()), UsesSchema::Never)));
+        assert!(matches!(value_of(&reformatted), Ok((Some(bytes), UsesSchema::Copied(_))) if bytes == "\0\0\0\x07"));
+        assert!(value_of(&decoded.replace("schema", "json")).unwrap().0.unwrap().starts_with(b"{"));
+        let (old, new) = ("[\n\"plumless\"]", "[ \"buckeroo\"]");
+        assert_eq!(checksum(old), checksum(new));
+        let members = write_part("value", &Data::Stored(old.as_bytes()), Some(old.as_bytes()));
+        assert_eq!(value_of(&format!("{{{members}}}").replace("plumless", "buckeroo")).unwrap().0.unwrap(), new);
         let edited = value_of(&reformatted.replace("1.5", "2"));
-        assert!(matches!(edited, Ok((Some(json), UsesSchema::Always)) if json.ends_with(b":2}")));
+        assert!(matches!(edited, Ok((Some(json), UsesSchema::Always(None))) if json.ends_with(b":2}")));
         let number = line(Data::Decoded(PRIMITIVE, "7".to_owned())).replace(":7,", ":8,");
         assert_eq!(value_of(&number), Ok((Some("\0\0\0\x08".into()), UsesSchema::Never)));
+    }
+
+    #[test]
+    fn a_key_keeps_its_bytes_when_its_members_are_shuffled() {
+        let key = br#"{"a":1,"b":2}"#;
+        let line = format!(r#"{{{},"value":null}}"#, write_part("key", &Data::Stored(key), Some(key)));
+        assert_eq!(read(&line.replace(r#""a":1,"b":2"#, r#""b":2,"a":1"#)).unwrap().record.key.unwrap(), &key[..]);
     }
 
     #[test]
@@ -254,10 +317,10 @@ mod tests {
         let decoded = line(Data::Decoded(SCHEMA, json.to_owned()), "stored");
         assert!(decoded.contains(r#""value_long_numbers":["123456789012345678901.25","9007199254740993"]"#));
         for same in [":1,", ":10E-1,", ":0.0100e+2,"] {
-            assert_eq!(value_of(&decoded.replace(":1.0,", same)), Ok((Some("stored".into()), UsesSchema::Never)));
+            assert_eq!(value_of(&decoded.replace(":1.0,", same)).unwrap().0.unwrap(), "stored");
         }
         let edited = value_of(&decoded.replace("901.25", "901.99"));
-        assert_eq!(edited, Ok((Some(json.replace("901.25", "901.99").into()), UsesSchema::Always)));
+        assert_eq!(edited, Ok((Some(json.replace("901.25", "901.99").into()), UsesSchema::Always(None))));
         for line in [decoded.replace(":1.0,", ":2,"), decoded, line(Data::Stored(json.as_bytes()), json)] {
             assert!(value_of(&line.replacen("901.25", "901.99", 1)).is_ok());
             for (exact, rounded) in [("740993", "740992"), ("678901.25", "680000"), ("678901.25", "683968")] {

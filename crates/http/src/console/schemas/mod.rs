@@ -13,6 +13,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use raftsman_broker::schemas::{SchemaService, large};
 use raftsman_net::panics::contain;
+use raftsman_schemas::readable::InputNotation;
 use raftsman_schemas::registry::{Registry, SchemaHandle, Subject, Version, wire};
 use raftsman_schemas::{Format, Schema, is_large_json};
 use raftsman_types::Caller;
@@ -283,16 +284,12 @@ fn encode(
         let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
         return Err(Failure::bad_request(format!("{subject} {why}")));
     }
-    let payload = match (schema, message) {
-        (schema, None) => match notation {
-            Some(Notation::Standard) => schema.encode(text),
-            Some(Notation::Readable) => schema.encode_readable(text),
-            None => schema.encode_either(text),
-        },
-        (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, text),
-        (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
+    let notation = match notation {
+        Some(Notation::Standard) => InputNotation::Standard,
+        Some(Notation::Readable) => InputNotation::LikelyReadable,
+        None => InputNotation::Unknown,
     };
-    payload.map_err(|why| {
+    schema.encode_input(text, notation, message).map_err(|why| {
         Failure::bad_request(format!("the JSON does not fit version {} of {subject}: {why}", version.number))
     })
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_broker::schemas::{RestRequest, large};
+use raftsman_schemas::readable::InputNotation;
 use raftsman_schemas::registry::wire::{self, Part, SchemaId};
 use raftsman_schemas::registry::{Registry, SMALL_TEXT_BYTES, SchemaHandle, Subject};
 use raftsman_schemas::{Format, Schema, is_large_json};
@@ -96,7 +97,7 @@ impl Encoder {
 fn framed(handle: &SchemaHandle, json: &str) -> Result<Vec<u8>, Failure> {
     let (id, schema) = (handle.version.id, handle.schema().map_err(|why| Failure::new(INVALID_SCHEMA, why.0))?);
     let misfit = |why| Failure::new(INVALID_SCHEMA, format!("Object does not fit to stored schema {id}: {why}"));
-    Ok(wire::frame(id, &schema.encode(json).map_err(misfit)?))
+    Ok(wire::frame(id, &schema.encode_input(json, InputNotation::LikelyStandard, None).map_err(misfit)?))
 }
 
 async fn subject(topic: &str, part: Part, choice: &Choice, text: Option<(Format, &str)>) -> Result<Subject, Failure> {

@@ -134,12 +134,13 @@ impl<'a> Printer<'a> {
             Ok(decoder) => {
                 let fetched = decoder.fetch(record, std::iter::once(part)).await;
                 fetched.map_err(|why| Failure::Message(format!("{why}; --raw prints the stored bytes")))?;
-                decoder.show(record, part, "null")
+                decoder.show(record, part, "null").map(|json| (json, decoder.later_message(record, part)))
             }
             Err(why) => Err(why.clone()),
         };
         match decoded {
-            Ok(json) => return Ok(Data::Decoded(SCHEMA, json)),
+            Ok((json, None)) => return Ok(Data::Decoded(SCHEMA, json)),
+            Ok((json, Some(name))) => return Ok(Data::Message(name, json)),
             // A binary number can begin like a schema ID.
             Err(_) if matches!(plain, Data::Decoded(..)) => {}
             Err(why) => {

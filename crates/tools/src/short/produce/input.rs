@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use crate::failure::Failure;
 
-/// The first buffer is also the sample by which the kind of input is recognized.
+/// The first buffer is also the sample by which the kind of a file is recognized.
 const BUFFER_BYTES: usize = 64 << 10;
 
 #[derive(Debug, Clone)]
@@ -61,6 +61,11 @@ impl Input {
 
     pub fn is_standard_input(&self) -> bool {
         self.path.is_none()
+    }
+
+    /// Whether it is a regular file that an argument names.
+    pub fn is_named_file(&self) -> bool {
+        !self.is_standard_input() && !self.is_stream()
     }
 
     pub fn is_stream(&self) -> bool {

@@ -1,10 +1,12 @@
-//! The settings of the topic and the producer by which a record would be rejected or changed.
+//! The settings of the topic and the producer by which a record would be rejected, changed or deleted.
 
 use raftsman_client::{Client, ProducerOptions, ProducerRecord};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_types::LeaderEpoch;
+use raftsman_types::{LeaderEpoch, span};
 
 use crate::failure::Failure;
+
+const DEFAULT_RETENTION_MS: i64 = 7 * 86_400_000;
 
 /// The topic's settings count as permissive until they are read.
 pub struct Limits {
@@ -12,6 +14,8 @@ pub struct Limits {
     max_request_bytes: usize,
     max_message_bytes: usize,
     is_compacted: bool,
+    /// `None` if it is unknown. Negative if the timestamps of records do not make them expire.
+    retention_ms: Option<i64>,
     pub has_log_append_time: bool,
 }
 
@@ -22,6 +26,7 @@ impl Limits {
             max_request_bytes: options.max_request_bytes,
             max_message_bytes: usize::MAX,
             is_compacted: false,
+            retention_ms: None,
             has_log_append_time: false,
         }
     }
@@ -36,7 +41,27 @@ impl Limits {
         self.max_message_bytes = value("max.message.bytes").and_then(|it| it.parse().ok()).unwrap_or(usize::MAX);
         self.is_compacted = value("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
         self.has_log_append_time = value("message.timestamp.type") == Some("LogAppendTime");
+        let expires = !self.has_log_append_time && value("cleanup.policy").is_some_and(|it| it.contains("delete"));
+        self.retention_ms = if expires { value("retention.ms").and_then(|it| it.parse().ok()) } else { Some(-1) };
         Ok(())
+    }
+
+    /// A warning if the record is older than the topic's retention.
+    pub fn expiry(&self, record: &ProducerRecord, now_ms: i64) -> Option<String> {
+        let topic = &record.topic;
+        let age_ms = now_ms - record.timestamp_ms.filter(|ms| *ms >= 0)?;
+        let retention_ms =
+            Some(self.retention_ms.unwrap_or(DEFAULT_RETENTION_MS)).filter(|ms| (0..age_ms).contains(ms))?;
+        let limit = match self.retention_ms {
+            Some(_) => format!("the retention of {topic} is"),
+            None => format!("you may not read the retention of {topic}, which by default is"),
+        };
+        Some(format!(
+            "a record is {} old, and {limit} {}, so the next retention check can delete such records; raise \
+             retention.ms with `raftsman topics alter`, or remove timestamp_ms from the lines",
+            span(age_ms),
+            span(retention_ms)
+        ))
     }
 
     pub fn check(&self, record: &ProducerRecord) -> Result<(), String> {

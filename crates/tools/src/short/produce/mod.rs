@@ -1,20 +1,24 @@
 //! `raftsman produce`: records from files or standard input, with the topic's schemas.
 //!
 //! `input` opens the files. `reader` turns them into drafts, with `lines` and `table` for those formats. `schemas`
-//! encodes a draft, and `placement` chooses its partition. Input that can be read twice is checked first,
-//! also against the `limits`.
+//! encodes a draft or checks it with `copies`, and `placement` chooses its partition. Input that can be read twice
+//! is checked first, also against the `limits`.
 
+mod copies;
+mod guess;
 mod input;
 mod limits;
 mod lines;
 mod placement;
 mod reader;
+mod rows;
 mod schedule;
 mod schemas;
 mod table;
 #[cfg(test)]
 mod tests;
 
+use std::collections::VecDeque;
 use std::io::{IsTerminal, stdin};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -45,8 +49,8 @@ pub use reader::Reader;
 use schedule::Schedule;
 use schemas::Schemas;
 
-/// How long and how far a pipe is read before its first record is sent.
-const LOOKAHEAD: Duration = Duration::from_millis(200);
+/// How long and how far copies are read ahead while their keys leave the original's hash in doubt.
+const LOOKAHEAD: Duration = Duration::from_secs(10);
 const LOOKAHEAD_RECORDS: usize = 1_000;
 
 #[derive(Debug, Args)]
@@ -74,7 +78,7 @@ pub struct Arguments {
     /// The files to read. By default, and for -, standard input.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Send the input as it is, even if the topic has a schema.
+    /// Send the input as it is, even if the topic has a schema. With --records, keep schema IDs without a check.
     #[arg(long)]
     raw: bool,
     #[command(flatten)]
@@ -93,8 +97,15 @@ impl Arguments {
     /// clap waives `requires` if another flag conflicts with the required one.
     fn check(&self) -> Result<(), Failure> {
         let Reader { csv, records, table, .. } = &self.reader;
-        if !csv && (table.delimiter.is_some() || table.decimal_mark.is_some() || !table.text_column.is_empty()) {
-            return Err(Failure::Usage("--delimiter, --decimal-mark and --text-column need --csv".to_owned()));
+        if !csv
+            && (table.no_quotes
+                || table.delimiter.is_some()
+                || table.decimal_mark.is_some()
+                || !table.text_column.is_empty())
+        {
+            return Err(Failure::Usage(
+                "--delimiter, --decimal-mark, --no-quotes and --text-column need --csv".to_owned(),
+            ));
         }
         if !records && self.placement.keep_partitions {
             return Err(Failure::Usage("--keep-partitions needs --records".to_owned()));
@@ -124,7 +135,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             find_partitions(&client, topic, &[partition]).await?;
         }
         let mut schemas = Schemas::new(arguments, &target, &client);
-        // Exact copies need no registry.
+        // Copies without schemas need no registry.
         if !arguments.reader.records {
             schemas.look_up().await?;
         }
@@ -148,6 +159,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             placement: Placement::new(&arguments.placement, topic, partitions, &client, has_class),
             progress: Progress::new(!is_typed),
             aborted: 0,
+            expired: 0,
         };
         let mut sender = Sender::new(Producer::new(client.clone(), options), false);
         let mut signals = None;
@@ -187,6 +199,8 @@ struct Run<'a> {
     progress: Progress,
     /// The lines that were skipped because they are marked as aborted.
     aborted: usize,
+    /// The records that are older than the retention.
+    expired: usize,
 }
 
 impl Run<'_> {
@@ -206,20 +220,15 @@ impl Run<'_> {
         let of_total = if has_streams { String::new() } else { format!(" of {total}") };
         let mut drafts = self.reader.start(inputs);
         let mut interrupted = std::pin::pin!(signals.insert(EndSignals::listen()?).received());
-        let (mut ahead, mut exit_code) = (Vec::new(), None);
-        tokio::select! {
-            looked = look_ahead(&mut drafts, &mut ahead) => looked?,
-            signal = &mut interrupted => exit_code = Some(signal.exit_code),
-        }
-        self.placement.learn_from_copies(&ahead);
-        let mut ahead = ahead.into_iter();
+        let mut ahead = VecDeque::<Result<Draft, Failure>>::new();
+        let mut exit_code = None;
         loop {
             if exit_code.is_some() {
                 // Records that have been read already are still sent.
                 drafts.close();
             }
-            let draft = match ahead.next() {
-                Some(draft) => draft,
+            let draft = match ahead.pop_front() {
+                Some(draft) => draft?,
                 None => tokio::select! {
                     draft = drafts.recv() => match draft {
                         Some(draft) => draft?,
@@ -235,9 +244,24 @@ impl Run<'_> {
                 self.aborted += 1;
                 continue;
             }
+            if self.placement.learn_from_copy(&draft.record) {
+                tokio::select! {
+                    () = look_ahead(&mut self.placement, &mut drafts, &mut ahead) => {}
+                    signal = &mut interrupted, if exit_code.is_none() => exit_code = Some(signal.exit_code),
+                }
+                self.placement.stop_learning();
+            }
             let mut record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
             record.partition = self.placement.partition(&record).await?;
             record.timestamp_ms = self.schedule.timestamp_ms(now_ms()).or(record.timestamp_ms);
+            if self.reader.records
+                && let Some(warning) = self.limits.expiry(&record, now_ms())
+            {
+                if self.expired == 0 {
+                    complain!("WARN {warning}");
+                }
+                self.expired += 1;
+            }
             sender.send(record).await?;
             self.progress.show(|| format!("Sent {}{of_total} records", sender.sent()));
         }
@@ -266,6 +290,9 @@ impl Run<'_> {
         if self.aborted > 0 {
             complain!("WARN skipped {} of aborted transactions", count(self.aborted, "record"));
         }
+        if self.expired > 1 {
+            complain!("WARN retention can delete {} of the records immediately", self.expired);
+        }
         let (topic, schema_id) = (&*self.topic, self.schemas.value_schema_id());
         if format.json {
             return say!("{}", json!({ "topic": topic, "records": written, "value_schema_id": schema_id }));
@@ -287,14 +314,21 @@ async fn readable_records(client: &Client, topic: &str) -> Result<Vec<ConsumerRe
     }
 }
 
-/// Collects the first drafts. A pipe cannot be checked as a whole, but a mistake near its start still writes nothing.
-async fn look_ahead(drafts: &mut Receiver<Result<Draft, Failure>>, ahead: &mut Vec<Draft>) -> Result<(), Failure> {
-    ahead.extend(drafts.recv().await.transpose()?);
+/// Collects drafts until their keys show the original's hash. An error keeps its place among them.
+async fn look_ahead(
+    placement: &mut Placement<'_>,
+    drafts: &mut Receiver<Result<Draft, Failure>>,
+    ahead: &mut VecDeque<Result<Draft, Failure>>,
+) {
     let deadline = Instant::now() + LOOKAHEAD;
-    while ahead.len() < LOOKAHEAD_RECORDS
-        && let Ok(Some(draft)) = timeout_at(deadline, drafts.recv()).await
-    {
-        ahead.push(draft?);
+    let mut is_in_doubt = true;
+    while is_in_doubt && ahead.len() < LOOKAHEAD_RECORDS {
+        let Ok(draft) = timeout_at(deadline, drafts.recv()).await else {
+            return complain!(
+                "WARN too few keys have arrived to recognize their hash; see --partitioner and --keep-partitions"
+            );
+        };
+        is_in_doubt = matches!(&draft, Some(Ok(draft)) if placement.learn_from_copy(&draft.record));
+        ahead.extend(draft);
     }
-    Ok(())
 }

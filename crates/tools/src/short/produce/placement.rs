@@ -1,5 +1,7 @@
 //! Chooses partitions, so that a record joins the others of its key.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use clap::Args;
 use raftsman_client::{Client, KeyHash, KeySample, ProducerRecord};
@@ -7,7 +9,6 @@ use raftsman_schemas::readable::Primitive;
 use raftsman_types::ErrorCode;
 
 use super::readable_records;
-use super::reader::Draft;
 use crate::failure::Failure;
 use crate::output::complain;
 
@@ -40,6 +41,8 @@ pub struct Placement<'a> {
     sample: Option<KeySample>,
     /// The hash for keys about which the sample says nothing.
     fallback: KeyHash,
+    /// The original partitions and keys of the first copies, until they have decided the `fallback`.
+    copied_keys: Option<BTreeSet<(i32, Bytes)>>,
     has_seen_tombstone: bool,
     has_moved_copy: bool,
 }
@@ -53,6 +56,7 @@ impl<'a> Placement<'a> {
         has_class: bool,
     ) -> Self {
         let hash = arguments.partitioner.as_deref().and_then(KeyHash::from_name);
+        let is_fixed = hash.is_some() || has_class || arguments.partition.is_some() || arguments.keep_partitions;
         Placement {
             arguments,
             topic,
@@ -62,6 +66,7 @@ impl<'a> Placement<'a> {
             hash,
             sample: None,
             fallback: KeyHash::Murmur2,
+            copied_keys: (!is_fixed && partitions > 1).then(BTreeSet::new),
             has_seen_tombstone: false,
             has_moved_copy: false,
         }
@@ -73,9 +78,23 @@ impl<'a> Placement<'a> {
     }
 
     /// A copy into an empty topic with as many partitions keeps the hash of the original.
-    pub fn learn_from_copies(&mut self, drafts: &[Draft]) {
-        let keys = drafts.iter().filter_map(|Draft { record, .. }| Some((record.partition?, record.key.clone()?)));
-        self.fallback = KeySample::of(keys, self.count()).evident_hash().unwrap_or(KeyHash::Murmur2);
+    /// Returns whether the hash is still in doubt, so that later copies must be seen before this one is placed.
+    pub fn learn_from_copy(&mut self, record: &ProducerRecord) -> bool {
+        let Some(keys) = &mut self.copied_keys else { return false };
+        keys.extend(record.partition.zip(record.key.clone()));
+        let sample = KeySample::of(keys.iter().cloned(), self.partitions);
+        let misses = sample.misses(KeyHash::Murmur2);
+        let has_rival = KeyHash::ALL.into_iter().any(|hash| sample.misses(hash) < misses);
+        if sample.evident_hash().is_some() || (misses > 0 && !has_rival) {
+            self.fallback = sample.evident_hash().unwrap_or(KeyHash::Murmur2);
+            self.stop_learning();
+            return false;
+        }
+        has_rival
+    }
+
+    pub fn stop_learning(&mut self) {
+        self.copied_keys = None;
     }
 
     pub fn check(&self, record: &ProducerRecord) -> Result<(), String> {

@@ -1,7 +1,8 @@
 //! Turns input into drafts of records, as the flags for the format say.
 
+use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use clap::Args;
@@ -12,11 +13,12 @@ use serde::de::IgnoredAny;
 use tokio::sync::mpsc::{Receiver, channel};
 
 use super::input::Input;
-use super::lines::{self, Texts, compact};
-use super::table::{self, TableArguments};
+use super::lines::{self, Rest, Texts, compact};
+use super::table::{Table, TableArguments};
 use crate::console_producer::LineReader;
 use crate::failure::Failure;
 use crate::kafka::{Properties, raw_key_value};
+use crate::output::complain;
 use crate::short::record_line::{self, RecordLine, UsesSchema};
 
 /// Drafts that are read ahead of the producer. A whole file can be large.
@@ -37,7 +39,7 @@ pub struct Reader {
     /// Make each file one record, byte for byte.
     #[arg(long, group = "kind")]
     pub whole_file: bool,
-    /// Read the lines of `raftsman consume --json`, and copy keys, values, headers and timestamps exactly.
+    /// Read the lines of `raftsman consume --json`, and copy keys, values, headers and timestamps.
     #[arg(long, group = "kind")]
     pub records: bool,
     #[command(flatten)]
@@ -60,6 +62,9 @@ pub struct Reader {
     /// The string fields of the topic's schema, if it has one.
     #[arg(skip)]
     pub text_fields: Option<Vec<String>>,
+    /// What has been printed, because files are read twice.
+    #[arg(skip)]
+    pub printed: Arc<Mutex<BTreeSet<String>>>,
 }
 
 /// A record before its schemas and its partition are applied.
@@ -70,6 +75,7 @@ pub struct Draft {
     /// For the key and the value.
     pub uses_schema: [UsesSchema; 2],
     pub is_aborted: bool,
+    pub source_topic: Option<String>,
     pub place: Place,
 }
 
@@ -89,6 +95,8 @@ impl Place {
     }
 }
 
+type Emit<'a> = dyn FnMut(Draft) -> Result<(), String> + 'a;
+
 impl Reader {
     /// Whether records are sent before the input has ended.
     pub fn streams(&self) -> bool {
@@ -105,7 +113,12 @@ impl Reader {
         let reader = self.clone();
         std::thread::spawn(move || {
             let mut emit = |draft| sender.blocking_send(Ok(draft)).map_err(|_| "the producer has ended".to_owned());
-            if let Err(failure) = inputs.iter().try_for_each(|input| reader.read(input, &mut emit)) {
+            let warn = |warning: String| {
+                if reader.printed.lock().unwrap_or_else(PoisonError::into_inner).insert(warning.clone()) {
+                    complain!("WARN {warning}");
+                }
+            };
+            if let Err(failure) = reader.read(&inputs, &warn, &mut emit) {
                 // Without a receiver, the command has ended for another reason.
                 let _ = sender.blocking_send(Err(failure));
             }
@@ -113,36 +126,55 @@ impl Reader {
         drafts
     }
 
-    pub fn read(&self, input: &Input, emit: &mut dyn FnMut(Draft) -> Result<(), String>) -> Result<(), Failure> {
+    pub fn read(&self, inputs: &[Input], warn: &dyn Fn(String), emit: &mut Emit<'_>) -> Result<(), Failure> {
+        let failure = |input: &Input, why: String| Place { path: input.path.clone(), position: None }.failure(why);
+        let mut tables = Vec::new();
+        for input in inputs.iter().filter(|_| self.csv) {
+            tables.push(Table::scan(input, self).map_err(|why| failure(input, why))?);
+        }
+        Table::share_types(&mut tables);
+        for (index, input) in inputs.iter().enumerate() {
+            let warn = |why| warn(failure(input, why).to_string());
+            self.read_one(input, tables.get(index), &warn, emit).map_err(|why| failure(input, why))?;
+        }
+        Ok(())
+    }
+
+    fn read_one(
+        &self,
+        input: &Input,
+        table: Option<&Table>,
+        warn: &dyn Fn(String),
+        emit: &mut Emit<'_>,
+    ) -> Result<(), String> {
         let place = |position| Place { path: input.path.clone(), position };
         let mut finish = |position: Option<(&'static str, usize)>, line: RecordLine| {
-            let RecordLine { record, uses_schema, is_aborted } = line;
+            let RecordLine { record, uses_schema, is_aborted, source_topic } = line;
             let record = self.complete(record).map_err(|why| at(position, &why))?;
-            emit(Draft { record, uses_schema, is_aborted, place: place(position) })
+            emit(Draft { record, uses_schema, is_aborted, source_topic, place: place(position) })
         };
         let of_value = |value: Bytes| plain(ProducerRecord { value: Some(value), ..ProducerRecord::default() });
-        let read = if self.whole_file {
+        if self.whole_file {
             input.bytes().map_err(lines::unreadable).and_then(|bytes| finish(None, of_value(bytes)))
         } else if self.json_array {
             read_array(input, &mut |number, json| finish(Some(("item", number)), of_value(json.into())))
-        } else if self.csv {
-            table::read(input, self, &mut |number, json| finish(Some(("line", number)), of_value(json.into())))
+        } else if let Some(table) = table {
+            table.read(input, self, warn, &mut |number, json| finish(Some(("line", number)), of_value(json.into())))
         } else if self.records {
             read_records(input, &mut |number, line| finish(Some(("line", number)), line))
         } else {
-            let mut splitter = self.splitter()?;
-            lines::read(input, self, &mut |number, text| match splitter.parse_numbered(number, text) {
+            let mut splitter = self.splitter().map_err(|failure| failure.to_string())?;
+            lines::read(input, self, warn, &mut |number, text| match splitter.parse_numbered(number, text) {
                 Ok(record) => record.map_or(Ok(()), |record| finish(Some(("line", number)), plain(record))),
                 Err(failure) => Err(failure.to_string()),
             })
-        };
-        read.map_err(|why| place(None).failure(why))
+        }
     }
 
     /// The records in the content of a file, for the fuzzer.
     pub fn read_bytes(&self, bytes: &[u8]) -> Result<Vec<ProducerRecord>, Failure> {
         let mut records = Vec::new();
-        self.read(&Input::loaded(bytes), &mut |draft| {
+        self.read(&[Input::loaded(bytes)], &drop, &mut |draft| {
             records.push(draft.record);
             Ok(())
         })?;
@@ -171,7 +203,7 @@ impl Reader {
 }
 
 fn plain(record: ProducerRecord) -> RecordLine {
-    RecordLine { record, uses_schema: [UsesSchema::IfRegistered; 2], is_aborted: false }
+    RecordLine { record, uses_schema: [const { UsesSchema::IfRegistered }; 2], is_aborted: false, source_topic: None }
 }
 
 fn at(position: Option<(&'static str, usize)>, why: &str) -> String {
@@ -217,7 +249,13 @@ fn read_records(input: &Input, emit: &mut dyn FnMut(usize, RecordLine) -> Result
     while let Some(mut line) = texts.next_text()? {
         let number = texts.number;
         if line.trim_end() == "{" {
-            line = texts.complete_json(line.into_bytes())?.unwrap_or_else(|| "{".to_owned());
+            match texts.complete_json(line.clone().into_bytes())? {
+                Rest::Complete(json) => line = json,
+                Rest::Invalid(why) => return Err(why),
+                Rest::Missing => {}
+            }
+        } else if record_line::has_added_blanks(&line) && serde_json::from_str::<IgnoredAny>(&line).is_ok() {
+            line = compact(&line);
         }
         if !line.trim().is_empty() {
             emit(number, record_line::read(&line).map_err(|why| format!("line {number}: {why}"))?)?;

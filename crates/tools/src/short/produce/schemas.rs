@@ -1,10 +1,11 @@
-//! Encodes keys and values with the latest schemas of the topic's subjects.
+//! Encodes keys and values with the latest schemas of the topic's subjects, and gives copies the target's schema IDs.
 
 use raftsman_client::{Client, ProducerRecord};
 use raftsman_schemas::readable::fields::members;
-use raftsman_schemas::registry::wire::Part;
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId};
 use raftsman_types::ErrorCode;
 
+use super::copies::{Copies, framed};
 use super::reader::Draft;
 use super::{Arguments, readable_records};
 use crate::addressing::Target;
@@ -13,7 +14,8 @@ use crate::console_producer::Encoder;
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::schema_registry::part_name;
-use crate::short::record_line::UsesSchema;
+use crate::short::json_numbers::is_same;
+use crate::short::record_line::{Meaning, UsesSchema};
 
 pub struct Schemas<'a> {
     arguments: &'a Arguments,
@@ -22,11 +24,26 @@ pub struct Schemas<'a> {
     is_looked_up: bool,
     /// `None` without a registry.
     encoder: Option<Encoder>,
+    /// Set by the first copy that needs it. The error says why there is no registry.
+    copies: Option<Result<Copies<'a>, String>>,
+    /// Whether copies keep their schema IDs without a check.
+    keeps_ids: bool,
+    checks_undecoded: bool,
 }
 
 impl<'a> Schemas<'a> {
     pub fn new(arguments: &'a Arguments, target: &'a Target, client: &'a Client) -> Schemas<'a> {
-        Schemas { arguments, target, client, is_looked_up: arguments.raw, encoder: None }
+        let keeps_ids = arguments.raw || arguments.client.registry.as_deref() == Some("none");
+        Schemas {
+            arguments,
+            target,
+            client,
+            is_looked_up: arguments.raw,
+            encoder: None,
+            copies: None,
+            keeps_ids,
+            checks_undecoded: !keeps_ids,
+        }
     }
 
     pub async fn look_up(&mut self) -> Result<(), Failure> {
@@ -61,39 +78,117 @@ impl<'a> Schemas<'a> {
     }
 
     pub fn value_schema_id(&self) -> Option<i32> {
-        Some(self.encoder.as_ref()?.value_schema()?.0)
+        Some(self.encoder.as_ref()?.schema(Part::Value)?.0)
     }
 
     /// The fields of the value that take any string. `None` without a schema.
     pub fn text_fields(&self) -> Option<Vec<String>> {
-        let sample = self.encoder.as_ref()?.value_schema()?.1.sample().unwrap_or_default();
+        let sample = self.encoder.as_ref()?.schema(Part::Value)?.1.sample().unwrap_or_default();
         Some(members(&sample).filter(|(_, json)| *json == r#""text""#).map(|(name, _)| name.into_owned()).collect())
     }
 
     pub async fn encode(&mut self, draft: Draft) -> Result<ProducerRecord, Failure> {
-        let Draft { mut record, uses_schema: [for_key, for_value], place, .. } = draft;
-        for (part, data, uses_schema) in
-            [(Part::Key, &mut record.key, for_key), (Part::Value, &mut record.value, for_value)]
-        {
-            let Some(text) = data.as_mut().filter(|_| uses_schema != UsesSchema::Never) else { continue };
-            self.look_up().await?;
-            let (name, header) = (part_name(part), part.header());
-            let encoded = match &mut self.encoder {
-                Some(encoder) => encoder.encode_part(part, text).await.map_err(|why| place.failure(why))?,
-                None => None,
-            };
-            match encoded {
-                Some(_) if self.arguments.reader.records && record.headers.iter().any(|(name, _)| name == header) => {
-                    return Err(place.failure(format!("the header {header} would hide the new schema; remove it")));
-                }
-                Some(encoded) => *text = encoded,
-                None if uses_schema == UsesSchema::Always => {
-                    let why = format!("the {name} was edited or lacks {name}_stored, so it needs a schema");
-                    return Err(place.failure(format!("{why}; register the subject {}-{name}", self.arguments.topic)));
-                }
-                None => {}
-            }
+        let Draft { mut record, uses_schema, source_topic, place, .. } = draft;
+        let source = source_topic.as_deref().unwrap_or(&self.arguments.topic);
+        for (part, uses_schema) in [Part::Key, Part::Value].into_iter().zip(uses_schema) {
+            self.encode_part(&mut record, part, uses_schema, source).await.map_err(|why| place.failure(why))?;
         }
         Ok(record)
+    }
+
+    async fn encode_part(
+        &mut self,
+        record: &mut ProducerRecord,
+        part: Part,
+        uses_schema: UsesSchema,
+        source: &str,
+    ) -> Result<(), Failure> {
+        let name = part_name(part);
+        let topic = &self.arguments.topic;
+        match uses_schema {
+            UsesSchema::IfRegistered => drop(self.encode_with_latest(record, part, None).await?),
+            UsesSchema::Always(message) => {
+                if !self.encode_with_latest(record, part, message.as_deref()).await? {
+                    let why = format!("the {name} was edited or lacks {name}_stored, so it needs a schema");
+                    return Err(Failure::Message(format!("{why}; register the subject {topic}-{name}")));
+                }
+            }
+            UsesSchema::Copied(meaning) if !self.keeps_ids => {
+                self.copy(record, part, source, &meaning).await.map_err(|why| {
+                    Failure::Message(format!(
+                        "the {name} may not mean the same in {topic}: {why}\nRegister its schema under the subject \
+                     {topic}-{name}, or add --raw to keep its schema ID without a check."
+                    ))
+                })?
+            }
+            UsesSchema::Unknown if self.checks_undecoded => {
+                if let Some(Framed { id: SchemaId::Id(id @ 1..), .. }) = framed(record, part)
+                    && let Err(why) = async { self.copies().await?.warn_of_foreign_id(id, part, source).await }.await
+                {
+                    complain!("WARN a {name} seems to have the schema ID {id}, which is kept without a check: {why}");
+                    self.checks_undecoded = false;
+                }
+            }
+            UsesSchema::Never | UsesSchema::Copied(_) | UsesSchema::Unknown => {}
+        }
+        Ok(())
+    }
+
+    /// Replaces the part's JSON. Returns `false` if the part is null or has no subject.
+    async fn encode_with_latest(
+        &mut self,
+        record: &mut ProducerRecord,
+        part: Part,
+        message: Option<&str>,
+    ) -> Result<bool, Failure> {
+        let Some(text) = (if part == Part::Key { &mut record.key } else { &mut record.value }) else {
+            return Ok(false);
+        };
+        self.look_up().await?;
+        let Some(encoder) = &mut self.encoder else { return Ok(false) };
+        let Some(encoded) = encoder.encode_part(part, text, message).await? else { return Ok(false) };
+        let header = part.header();
+        if self.arguments.reader.records && record.headers.iter().any(|(name, _)| name == header) {
+            return Err(Failure::Message(format!("the header {header} would hide the new schema; remove it")));
+        }
+        *text = encoded;
+        Ok(true)
+    }
+
+    /// Keeps the payload if a schema reads it like the original. Otherwise, the latest schema must store the same value.
+    async fn copy(
+        &mut self,
+        record: &mut ProducerRecord,
+        part: Part,
+        source: &str,
+        meaning: &Meaning,
+    ) -> Result<(), Failure> {
+        if self.copies().await?.adopt(record, part, source, meaning).await? {
+            return Ok(());
+        }
+        *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(meaning.json.clone().into());
+        self.encode_with_latest(record, part, meaning.message.as_deref()).await?;
+        let latest = self.encoder.as_ref().and_then(|encoder| encoder.schema(part));
+        let Some(((id, schema), framed)) = latest.zip(framed(record, part)) else {
+            return Err(Failure::Message("its schema ID is unknown there, or names another schema".to_owned()));
+        };
+        let json = schema.decode_readable(&framed.payload()).map_err(|why| Failure::Message(why.0))?;
+        if !is_same(&json, &meaning.json) {
+            let remedy = format!("to accept that, remove {}_stored from the line", part_name(part));
+            return Err(Failure::Message(format!("schema {id} turns it into {json:.300}; {remedy}")));
+        }
+        Ok(())
+    }
+
+    async fn copies(&mut self) -> Result<&mut Copies<'a>, Failure> {
+        let copies = match &mut self.copies {
+            Some(copies) => copies,
+            unset => unset.insert(match self.arguments.client.registry(self.target, self.client).await {
+                Ok(Some(registry)) => Ok(Copies::new(&self.arguments.topic, registry)),
+                Ok(None) => Err("the cluster has no schema registry; --registry URL names one".to_owned()),
+                Err(failure) => Err(failure.to_string()),
+            }),
+        };
+        copies.as_mut().map_err(|why| Failure::Message(why.clone()))
     }
 }

@@ -1,22 +1,21 @@
-//! CSV with a header row. Each row becomes a JSON object, and each column has one type in all rows.
+//! CSV with a header row. Each row becomes a JSON object, and each column has one type in all rows of all files.
 
-use std::io::{self, Read};
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use clap::Args;
-use csv::{ReaderBuilder, StringRecord};
+use csv::StringRecord;
 use regex::Regex;
 use serde_json::Value;
 
 use super::input::Input;
 use super::lines::Texts;
 use super::reader::Reader;
+use super::rows::{Rows, named_delimiter};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// The rows by which the delimiter is recognized.
 const SAMPLE_ROWS: usize = 20;
-/// A last row that no file has. If it ends up in a cell, a quote was not closed, which the parser does not report.
-const END: &str = "\0";
 /// The fewest digits of an international phone number.
 const PHONE_DIGITS: usize = 7;
 const TITLE_HINT: &str = "the first row must name all columns, so remove any title above it";
@@ -32,6 +31,9 @@ pub struct TableArguments {
     /// Keep this column of --csv as text, even if it looks like numbers; may be repeated.
     #[arg(long, value_name = "NAME")]
     pub text_column: Vec<String>,
+    /// Read quotes in --csv as ordinary text, as many tab-separated files need.
+    #[arg(long)]
+    pub no_quotes: bool,
 }
 
 fn delimiter(text: &str) -> Result<u8, &'static str> {
@@ -42,50 +44,109 @@ fn delimiter(text: &str) -> Result<u8, &'static str> {
     }
 }
 
-/// Calls `emit` with the line number and the JSON of each row. The input is read several times.
-pub fn read(
-    input: &Input,
-    reader: &Reader,
-    emit: &mut dyn FnMut(usize, String) -> Result<(), String>,
-) -> Result<(), String> {
-    let delimiter = reader.table.delimiter.map_or_else(|| recognize_delimiter(input), Ok)?;
-    let mut rows = Rows::of(input, delimiter)?;
-    let Some((_, header)) = rows.next()? else { return Ok(()) };
-    let mut columns = columns(&header, reader)?;
-    let mut last = None;
-    while let Some((line, row)) = rows.next()? {
-        let in_line = |why| format!("line {line}: {why}");
-        check_row(&row, &header).map_err(in_line)?;
-        columns.iter_mut().for_each(|column| column.note(&row[column.index], line, reader));
-        last = Some((line, row));
-    }
-    if let Some((line, _)) = last.filter(|(_, row)| is_sum(row)) {
-        return Err(format!("line {line}: the last row looks like a sum of the others; remove it"));
-    }
-    columns.iter_mut().for_each(Column::recognize_phone_numbers);
-    columns.iter().try_for_each(|column| column.check(delimiter, reader.table.decimal_mark.as_deref()))?;
-    // Blanks around the names show that the file is padded for reading.
-    let is_padded = header.iter().skip(1).any(|name| name.starts_with(' '));
-    let mut rows = Rows::of(input, delimiter)?;
-    rows.next()?;
-    while let Some((line, row)) = rows.next()? {
-        let members = columns.iter().map(|column| {
-            let cell = row.get(column.index).unwrap_or_default();
-            let json = column.json(if is_padded { cell.trim() } else { cell }, reader);
-            format!("{}:{json}", Value::from(&*column.name))
-        });
-        emit(line, format!("{{{}}}", Vec::from_iter(members).join(",")))?;
-    }
-    Ok(())
+/// What a first pass has learned about a file.
+#[derive(Default)]
+pub struct Table {
+    delimiter: u8,
+    columns: Vec<Column>,
+    /// Blanks around the names show that the file is padded for reading.
+    is_padded: bool,
+    warnings: Vec<String>,
 }
 
-fn recognize_delimiter(input: &Input) -> Result<u8, String> {
+impl Table {
+    pub fn scan(input: &Input, reader: &Reader) -> Result<Table, String> {
+        let has_quotes = !reader.table.no_quotes;
+        let delimiter = reader.table.delimiter.map_or_else(|| recognize_delimiter(input, has_quotes), Ok)?;
+        let mut rows = Rows::of(input, delimiter, has_quotes)?;
+        let Some((header_line, header)) = rows.next()? else {
+            return Ok(Table { delimiter, warnings: rows.warnings().collect(), ..Table::default() });
+        };
+        let is_padded = rows.is_padded() || header.iter().skip(1).any(|name| name.starts_with(' '));
+        let mut columns = columns(&header, reader)?;
+        let mut last = None;
+        while let Some((line, row)) = rows.next()? {
+            check_row(&row, &header).map_err(|why| format!("line {line}: {why}"))?;
+            columns.iter_mut().for_each(|column| column.note(&row[column.index], line, reader));
+            last = Some((line, row));
+        }
+        if let Some((line, _)) = last.filter(|(_, row)| is_sum(row)) {
+            return Err(format!("line {line}: the last row looks like a sum of the others; remove it"));
+        }
+        columns.iter_mut().for_each(Column::recognize_phone_numbers);
+        let mut warnings = Vec::from_iter(rows.warnings());
+        if !is_evident_header(&columns, reader) {
+            let names = raftsman_types::listed(columns.iter().map(|column| format!("{:?}", column.name)), 10);
+            warnings.push(format!(
+                "line {header_line} is taken for the field names {names}; if it is data, add a header row"
+            ));
+        }
+        Ok(Table { delimiter, columns, is_padded, warnings })
+    }
+
+    /// Gives the columns of the same name one type.
+    pub fn share_types(tables: &mut [Table]) {
+        let mut types = BTreeMap::new();
+        for column in tables.iter().flat_map(|table| &table.columns) {
+            let (are_numbers, are_booleans) = types.entry(column.name.clone()).or_insert((true, true));
+            *are_numbers &= column.are_numbers;
+            *are_booleans &= column.are_booleans;
+        }
+        for Table { columns, warnings, .. } in tables {
+            for column in columns {
+                let was_typed = column.is_typed();
+                (column.are_numbers, column.are_booleans) = types[&column.name];
+                if was_typed && !column.is_typed() {
+                    warnings.push(format!("the column {:?} is text because of its cells in another file", column.name));
+                }
+            }
+        }
+    }
+
+    /// Calls `emit` with the line number and the JSON of each row.
+    pub fn read(
+        &self,
+        input: &Input,
+        reader: &Reader,
+        warn: &dyn Fn(String),
+        emit: &mut dyn FnMut(usize, String) -> Result<(), String>,
+    ) -> Result<(), String> {
+        self.columns
+            .iter()
+            .try_for_each(|column| column.check(self.delimiter, reader.table.decimal_mark.as_deref()))?;
+        self.warnings.iter().cloned().for_each(warn);
+        let mut rows = Rows::of(input, self.delimiter, !reader.table.no_quotes)?;
+        rows.next()?;
+        while let Some((line, row)) = rows.next()? {
+            let members = self.columns.iter().map(|column| {
+                let cell = row.get(column.index).unwrap_or_default();
+                let json = column.json(if self.is_padded { cell.trim() } else { cell }, reader);
+                format!("{}:{json}", Value::from(&*column.name))
+            });
+            emit(line, format!("{{{}}}", Vec::from_iter(members).join(",")))?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a flag or the schema names a column, or all names are words and one is above numbers or booleans.
+fn is_evident_header(columns: &[Column], reader: &Reader) -> bool {
+    let is_word = |name: &str| {
+        name.starts_with(|it: char| it.is_alphabetic() || it == '_')
+            && !matches!(&*name.to_lowercase(), "true" | "false" | "null" | "none" | "n/a" | "na" | "nan")
+            && reader.null_marker.as_deref() != Some(name)
+    };
+    columns.iter().any(|column| column.is_text || reader.key_field.as_ref() == Some(&column.name))
+        || (columns.iter().any(Column::is_typed) && columns.iter().all(|column| is_word(&column.name)))
+}
+
+fn recognize_delimiter(input: &Input, has_quotes: bool) -> Result<u8, String> {
     if let Some(&[named]) = Texts::of(input)?.next_text()?.as_deref().and_then(named_delimiter) {
         return Ok(named);
     }
     let (mut in_header, mut in_all) = (Vec::new(), Vec::new());
     for delimiter in DELIMITERS {
-        let (mut rows, mut widths) = (Rows::of(input, delimiter)?, Vec::new());
+        let (mut rows, mut widths) = (Rows::of(input, delimiter, has_quotes)?, Vec::new());
         // With the right delimiter, the error comes up again.
         while widths.len() < SAMPLE_ROWS
             && let Ok(Some((_, row))) = rows.next()
@@ -104,11 +165,6 @@ fn recognize_delimiter(input: &Input) -> Result<u8, String> {
         [delimiter] => Ok(delimiter),
         [a, b, ..] => Err(format!("the delimiter may be {:?} or {:?}; add --delimiter", char::from(a), char::from(b))),
     }
-}
-
-/// Excel's first line `sep=;`.
-fn named_delimiter(line: &str) -> Option<&[u8]> {
-    line.trim_matches('"').strip_prefix("sep=").map(str::as_bytes).filter(|rest| rest.len() == 1)
 }
 
 fn columns(header: &StringRecord, reader: &Reader) -> Result<Vec<Column>, String> {
@@ -223,6 +279,11 @@ fn number(cell: &str, mark: Option<&str>) -> Option<String> {
 }
 
 impl Column {
+    /// Whether it has numbers or booleans. An empty column could have both.
+    fn is_typed(&self) -> bool {
+        self.are_numbers != self.are_booleans
+    }
+
     fn note(&mut self, cell: &str, line: usize, reader: &Reader) {
         let (cell, mark) = (cell.trim(), reader.table.decimal_mark.as_deref());
         if cell.is_empty() || reader.null_marker.as_deref() == Some(cell) {
@@ -305,51 +366,5 @@ impl Column {
             let number = self.are_numbers.then(|| number(trimmed, reader.table.decimal_mark.as_deref())).flatten();
             number.unwrap_or_else(|| Value::from(cell).to_string())
         }
-    }
-}
-
-/// The rows that are not blank.
-struct Rows(csv::Reader<Decoded>);
-
-impl Rows {
-    fn of(input: &Input, delimiter: u8) -> Result<Rows, String> {
-        let text = Decoded { texts: Texts::of(input)?, line: io::Cursor::default(), has_ended: false };
-        Ok(Rows(ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(text)))
-    }
-
-    fn next(&mut self) -> Result<Option<(usize, StringRecord)>, String> {
-        let mut row = StringRecord::new();
-        while self.0.read_record(&mut row).map_err(|error| error.to_string())? && row.as_slice() != END {
-            let line = row.position().map_or(0, |position| position.line() as usize);
-            if row.as_slice().contains(END) {
-                return Err(format!("line {line}: a quote is not closed"));
-            }
-            if !row.as_slice().trim().is_empty() {
-                return Ok(Some((line, row)));
-            }
-        }
-        Ok(None)
-    }
-}
-
-/// The input as UTF-8 with `\n` as line end, followed by [`END`].
-struct Decoded {
-    texts: Texts,
-    line: io::Cursor<String>,
-    has_ended: bool,
-}
-
-impl Read for Decoded {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.line.position() >= self.line.get_ref().len() as u64 && !self.has_ended {
-            let line = self.texts.next_text().map_err(io::Error::other)?;
-            self.has_ended = line.is_none();
-            let mut line = line.unwrap_or_else(|| END.to_owned());
-            if self.texts.number == 1 && named_delimiter(&line).is_some() {
-                line = " ".to_owned();
-            }
-            self.line = io::Cursor::new(line + "\n");
-        }
-        self.line.read(buffer)
     }
 }

@@ -1,5 +1,8 @@
 //! Tables write `'` for `"`.
 
+use std::cell::RefCell;
+use std::path::Path;
+
 use bytes::Bytes;
 use raftsman_client::scan::Status;
 use raftsman_client::{ConsumerRecord, ProducerRecord};
@@ -11,14 +14,31 @@ use super::reader::Reader;
 use crate::short::record::{Data, DecodedRecord, SCHEMA};
 use crate::short::record_line::{self, UsesSchema};
 
-fn read(reader: &Reader, bytes: &[u8]) -> Result<Vec<ProducerRecord>, String> {
+fn file(name: &str, bytes: &[u8]) -> Input {
+    let mut input = Input::loaded(bytes);
+    input.path = Some(Path::new(name).into());
+    input
+}
+
+/// The records and the warnings.
+fn read_all(reader: &Reader, inputs: &[Input]) -> Result<(Vec<ProducerRecord>, String), String> {
     let mut records = Vec::new();
-    let read = reader.read(&Input::loaded(bytes), &mut |draft| {
-        assert!(!draft.uses_schema.contains(&UsesSchema::Always));
+    let warnings = RefCell::new(String::new());
+    let read = reader.read(inputs, &|warning| warnings.borrow_mut().push_str(&warning), &mut |draft| {
+        assert!(!draft.uses_schema.contains(&UsesSchema::Always(None)));
         records.push(draft.record);
         Ok(())
     });
-    read.map(|()| records).map_err(|failure| failure.to_string())
+    read.map(|()| (records, warnings.take())).map_err(|failure| failure.to_string())
+}
+
+fn read(reader: &Reader, bytes: &[u8]) -> Result<Vec<ProducerRecord>, String> {
+    read_all(reader, &[file("data", bytes)]).map(|(records, _)| records)
+}
+
+fn values_and_warnings(flags: &str, inputs: &[Input]) -> (Vec<Bytes>, String) {
+    let (records, warnings) = read_all(&crate::parse(flags.split_whitespace()), inputs).unwrap();
+    (records.into_iter().filter_map(|record| record.value).collect(), warnings)
 }
 
 /// The records as `key=value` or `value`, joined by ` | `.
@@ -70,9 +90,12 @@ fn files_give_the_same_records_however_they_were_saved() {
         ("--csv --decimal-mark ,", "sep=;\nid; city;total;paid\n1; Köln;1.250,50;true\n2;a, b;;false", orders),
         (
             "--csv --key-field zip",
-            "zip,note\n0150,'a\n''b'''\n1000,",
-            "0150={'zip':'0150','note':'a\\n\\'b\\''} | 1000={'zip':'1000','note':''}",
+            "zip,note\n0150,'a ''b'''\n1000,",
+            "0150={'zip':'0150','note':'a \\'b\\''} | 1000={'zip':'1000','note':''}",
         ),
+        ("--csv", "'a', 'b', c\n'Ann', 'Oslo, ''N''.' , x", "{'a':'Ann','b':'Oslo, \\'N\\'.','c':'x'}"),
+        ("--csv", "a,b\n'x, ''y'', z', 'Hi' you", "{'a':'x, \\'y\\', z','b':' \\'Hi\\' you'}"),
+        ("--csv --no-quotes", "a\tb\n1\t'x\n2\t5'", "{'a':1,'b':'\\'x'} | {'a':2,'b':'5\\''}"),
         ("--csv --text-column a --null-marker -", "a,b\n1,-\n2,3", "{'a':'1','b':null} | {'a':'2','b':3}"),
     ] {
         for bytes in as_saved(&text.replace('\'', "\"")) {
@@ -88,7 +111,7 @@ fn ambiguous_files_get_a_message() {
         ("", "{\n 'a': 1,\n}", "starts in line 1 is not valid: key must be a string in line 3"),
         ("", "{\n 'a': 1", "it does not end"),
         ("", "{\n 'a': 1\n},\n{\n 'a': 2\n}", "text follows it in line 3"),
-        ("", "{\n 'a': 1\n}\n// end", "line 4: it follows indented JSON"),
+        ("", "{\n 'a': 1\n}\n// end", "line 4 follows indented JSON"),
         ("", "// order\n{\n 'a': 1\n}", "other text above"),
         ("", "{a: 1,\n b: 2}", "looks like indented JSON"),
         ("", "<?xml version='1.0'?>\n<a/>", "XML"),
@@ -106,6 +129,7 @@ fn ambiguous_files_get_a_message() {
         ("--csv", "1,a\n2,b", "header row"),
         ("--csv", "a,b\nx,1\ny,#DIV/0!\nz,3", "line 3: the column \"b\" has numbers, but also \"#DIV/0!\""),
         ("--csv", "a,b,c\nx,y,1\nTotal,,1", "line 3: the last row looks like a sum"),
+        ("--csv", "a\tb\n\n1\t'big\n2\tx\n3\t5' disk", "line 3: a quote ends inside a cell"),
         ("--csv", "a,a\n1,2", "two columns"),
         ("--csv", "a,b\n1,2\nTotal: 1", "line 3: the row has 1 of 2 cells"),
         ("--csv", "a,b\n1,'2\n3,4", "line 2: a quote is not closed"),
@@ -138,6 +162,64 @@ fn bytes_that_are_not_utf8_are_kept_or_rejected() {
     for (flags, latin1) in [("--csv", &b"a\nK\xf6ln"[..]), ("--json-array", b"[\"\xf6\"]"), ("", b"{\n\"\xf6\":1}")] {
         assert!(values(flags, latin1).unwrap_err().contains("save the file as UTF-8"), "{flags}");
     }
+}
+
+#[test]
+fn standard_input_falls_back_to_lines_with_a_warning() {
+    for (bytes, warning) in [
+        (&b"Settings:\n{\n  \"port\": 80\n}\nnext"[..], "other text above"),
+        (b"{\n  port: 80\n}\nnext", "not valid"),
+        (b"{}\n{\"stack\":\"Error\n    at f\"}\nnext", "starts in line 2"),
+        (b"{\n \"a\": 1,\n \"b\": 2", "does not end"),
+        (b"{\n \"\xf6\": 1\n}", "UTF-8"),
+        (b"[\n 1\n]", "--json-array"),
+        (b"<?xml version=\"1.0\"?>\n<a/>\n<b/>", "XML"),
+        (b"K\xf6ln\x011\nOslo\x012", "binary"),
+        (b"\0\0\0\0\x01\x02\n\0\0\0\0\x01\x04", "binary"),
+        (b"---\na: 1", "YAML"),
+    ] {
+        let (values, warnings) = values_and_warnings("", &[Input::loaded(bytes)]);
+        assert_eq!(values, Vec::from_iter(bytes.split(|byte| *byte == b'\n')));
+        assert!(warnings.contains(warning), "{values:?}: {warnings}");
+    }
+    assert_eq!(values_and_warnings("", &[Input::loaded(b"{\n \"a\": 1\n}\nnext")]).0, ["{\"a\":1}", "next"]);
+    assert!(values_and_warnings("", &[file("a.yml", b"a: 1\nb: 2")]).1.contains("YAML"));
+}
+
+#[test]
+fn random_standard_input_loses_only_white_space() {
+    for seed in 0..3_000 {
+        let input = [Input::loaded(&random_bytes(&mut StdRng::seed_from_u64(seed), 12))];
+        let [guessed, lines] = ["", "--lines"].map(|flag| {
+            let (records, _) = read_all(&Reader { lines: !flag.is_empty(), ..Reader::default() }, &input).unwrap();
+            Vec::from_iter(records.into_iter().flat_map(|it| it.value.unwrap()).filter(|it| !it.is_ascii_whitespace()))
+        });
+        assert_eq!(guessed, lines, "seed {seed}");
+    }
+}
+
+#[test]
+fn no_row_is_dropped_or_merged_without_a_warning() {
+    for (text, warning) in [
+        ("name,age\n\n\"Ann\nB\",30", ""),
+        ("Ann,30\nBob,41", "line 1 is taken for the field names"),
+        ("Ann,true\nBob,false", "field names"),
+        ("Ann,Oslo\nBob,Rome", "field names"),
+        ("a,b\n1,2\n,\n3,4", "line 3: a row of empty cells"),
+        ("a\tb\n1\t\"big\n2\tx\n3\t5\"", "line 2: quotes join lines"),
+    ] {
+        for bytes in as_saved(text) {
+            let (_, warnings) = values_and_warnings("--csv", &[Input::loaded(&bytes)]);
+            assert!(warnings.contains(warning) && warnings.is_empty() == warning.is_empty(), "{text}: {warnings}");
+        }
+    }
+}
+
+#[test]
+fn cells_keep_their_line_ends_and_have_one_type_in_all_files() {
+    let files = [file("a", b"zip,note\r\n10001,\"a\r\n\r\nb\nc\rd\"\r\n"), file("b", b"note;zip\nx;02134")];
+    let expected = [r#"{"zip":"10001","note":"a\r\n\r\nb\nc\rd"}"#, r#"{"note":"x","zip":"02134"}"#];
+    assert_eq!(values_and_warnings("--csv", &files).0, expected);
 }
 
 /// Pieces of the formats that `consume` recognizes, and of the input that `produce` does.

@@ -1,0 +1,130 @@
+//! Finds the schema with which the target's registry reads a copied key or value like the original. The same ID can
+//! name different schemas in two registries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use raftsman_client::ProducerRecord;
+use raftsman_schemas::registry::Subject;
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, frame};
+
+use crate::console_consumer::Decoder;
+use crate::failure::Failure;
+use crate::output::complain;
+use crate::schema_registry::{RegistryClient, part_name, topic_subject};
+use crate::short::json_numbers::is_same;
+use crate::short::record_line::Meaning;
+
+/// Binary data without a schema can seem to have any number of IDs.
+const MAX_WARNINGS: usize = 10;
+
+#[derive(Clone, Copy)]
+struct Version {
+    id: i32,
+    has_rules: bool,
+}
+
+pub struct Copies<'a> {
+    topic: &'a str,
+    decoder: Decoder,
+    /// The newest first.
+    versions: BTreeMap<Subject, Vec<Version>>,
+    warned: BTreeSet<i32>,
+}
+
+impl<'a> Copies<'a> {
+    pub fn new(topic: &'a str, registry: RegistryClient) -> Copies<'a> {
+        Copies { topic, decoder: Decoder::readable(registry), versions: BTreeMap::new(), warned: BTreeSet::new() }
+    }
+
+    /// Changes at most the schema ID, and returns whether the part then has its meaning. `source` is the original's topic.
+    pub async fn adopt(
+        &mut self,
+        record: &mut ProducerRecord,
+        part: Part,
+        source: &str,
+        meaning: &Meaning,
+    ) -> Result<bool, Failure> {
+        let Some(framed) = framed(record, part) else { return Ok(false) };
+        let payload = framed.payload();
+        let subject = topic_subject(self.topic, part);
+        for id in self.candidates(framed.id, part, source).await? {
+            let Some(schema) = self.decoder.schema(&subject, id).await? else { continue };
+            let fits = schema.decode_readable(&payload).is_ok_and(|json| is_same(&json, &meaning.json))
+                && (meaning.message.is_none() || meaning.message == schema.record_name(&payload));
+            match id {
+                _ if fits && id == framed.id => return Ok(true),
+                SchemaId::Id(id) if fits && schema.validate(&payload).is_ok() => {
+                    let mut whole = Bytes::from(frame(id, &payload));
+                    let data = if part == Part::Key { &mut record.key } else { &mut record.value };
+                    match record.headers.iter_mut().rfind(|(name, _)| name == part.header()) {
+                        Some((_, Some(header))) => {
+                            *header = whole.split_to(whole.len() - data.as_ref().map_or(0, Bytes::len))
+                        }
+                        _ => *data = Some(whole),
+                    }
+                    return Ok(true);
+                }
+                _ => {}
+            }
+        }
+        Ok(false)
+    }
+
+    /// The IDs to try. A schema of an unrelated subject can have the same fields by chance, so it comes last.
+    async fn candidates(&mut self, own: SchemaId, part: Part, source: &str) -> Result<Vec<SchemaId>, Failure> {
+        let versions = self.related_versions(part, source).await?;
+        let is_related = matches!(own, SchemaId::Guid(_)) || versions.iter().any(|it| SchemaId::Id(it.id) == own);
+        // Rules, such as the encryption of fields, may not have been applied to the original.
+        let mut ids = Vec::from_iter(versions.iter().filter(|it| !it.has_rules).map(|it| SchemaId::Id(it.id)));
+        ids.insert(if is_related { 0 } else { ids.len() }, own);
+        Ok(ids)
+    }
+
+    /// Bytes that were not decoded cannot be compared, and may only look as if they had a schema.
+    pub async fn warn_of_foreign_id(&mut self, id: i32, part: Part, source: &str) -> Result<(), Failure> {
+        let is_foreign = self.related_versions(part, source).await?.iter().all(|it| it.id != id);
+        if self.warned.len() < MAX_WARNINGS && is_foreign && self.warned.insert(id) {
+            complain!(
+                "WARN a {} seems to have the schema ID {id}, which is no version of {}. If it comes from another \
+                 registry, consumers will misread it; copy with `consume --json` without --raw to translate the IDs",
+                part_name(part),
+                topic_subject(self.topic, part)
+            );
+        }
+        Ok(())
+    }
+
+    /// The versions of the target topic's subject, and then those of the source topic's.
+    async fn related_versions(&mut self, part: Part, source: &str) -> Result<Vec<Version>, Failure> {
+        let mut related = Vec::new();
+        for subject in [self.topic, source].map(|topic| topic_subject(topic, part)) {
+            if !self.versions.contains_key(&subject) {
+                let versions = read_versions(self.decoder.client(), &subject).await?;
+                self.versions.insert(subject.clone(), versions);
+            }
+            related.extend(&self.versions[&subject]);
+        }
+        Ok(related)
+    }
+}
+
+/// Empty if the subject is missing, or the user may not read it.
+async fn read_versions(client: &RegistryClient, subject: &Subject) -> Result<Vec<Version>, Failure> {
+    let numbers = match client.versions(subject).await {
+        Err(error) if error.is_missing() || matches!(error.code(), Some(403 | 40301)) => Vec::new(),
+        numbers => numbers?,
+    };
+    let mut versions = Vec::new();
+    for number in numbers.into_iter().rev() {
+        let (_, id, stored) = client.version(subject, number).await?;
+        versions.push(Version { id, has_rules: stored.has_rules });
+    }
+    Ok(versions)
+}
+
+pub fn framed(record: &ProducerRecord, part: Part) -> Option<Framed<'_>> {
+    let data = if part == Part::Key { &record.key } else { &record.value };
+    let header = record.headers.iter().rfind(|(name, _)| name == part.header());
+    Framed::find(data.as_deref()?, header.and_then(|(_, value)| value.as_deref())).ok()
+}
