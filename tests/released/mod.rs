@@ -1,5 +1,5 @@
 //! Checks two promises to the users of a release: its data still opens completely, and everything
-//! it offered to programs is still offered.
+//! it offered to programs is still offered and behaves the same ([`transcripts`]).
 //!
 //! `data/` has what each release wrote and offered; [`write`] makes it. Two opt-in tests run
 //! the same checks on larger data that librdkafka wrote, which is not in the repository.
@@ -8,6 +8,7 @@ mod check;
 mod content;
 mod journal;
 mod surface;
+mod transcripts;
 mod write;
 
 use std::path::PathBuf;

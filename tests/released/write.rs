@@ -21,7 +21,7 @@ use super::content::{
     CONSUMER_GROUP, Content, GROUPS, SHARE_GROUP, SHORTENED, STREAMS_GROUP, TOPICS, TRANSACTIONS, cluster_options,
     record,
 };
-use super::{ENDINGS, own_file, surface};
+use super::{ENDINGS, own_file, surface, transcripts};
 
 /// After a release is added to [`RELEASES`], this writes its files. Those that exist are kept.
 #[test]
@@ -36,6 +36,7 @@ fn write_missing_data() {
         }
     }
     let newest = released_binary(RELEASES[RELEASES.len() - 1]).expect("the release can be built");
+    transcripts::record_if_missing(RELEASES[RELEASES.len() - 1], &newest);
     let mut promised = surface::offered(&newest);
     promised.extend(std::fs::read_to_string(own_file("surface.txt")).unwrap_or_default().lines().map(str::to_owned));
     let list: String = promised.into_iter().map(|line| line + "\n").collect();
