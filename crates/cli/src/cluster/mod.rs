@@ -34,14 +34,14 @@ use layout::NodeLayout;
 pub use layout::{NodeLocation, bootstrap_servers, lay_out};
 pub use node::Node;
 pub use parent::die_with_parent;
-pub use readiness::{ask_each, client_of, judge};
+pub use readiness::{NodeClients, pause_after};
 
 const DEFAULT_NODES: u16 = 3;
 const DEFAULT_DIRECTORY: &str = "./raftsman-data";
 const DEFAULT_PORT: &str = "9092";
 /// How long to wait for the cluster to serve. Waiting longer would not help.
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// The pause between two checks of a cluster that is starting.
+/// The shortest pause between two checks of a cluster that is starting.
 const LOOK_EVERY: Duration = Duration::from_millis(30);
 /// The distance from a node's port for clients to its port for controllers.
 const TO_CONTROLLER_PORTS: u16 = 1_000;
@@ -230,18 +230,35 @@ async fn run_nodes(
 /// # Errors
 /// The last log line of a node that ended, or what is still missing after `at_most`.
 pub async fn wait_until_ready(nodes: &mut [Node], security: &Security, at_most: Duration) -> Result<i32, String> {
-    let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.layout().place.clients).collect();
-    let deadline = Instant::now() + at_most;
+    let clients = NodeClients::new(nodes, security)?;
+    let ready = wait_for(nodes, at_most, async || clients.check_ready().await).await?;
+    ready.map_err(|missing| format!("the cluster does not serve after {} s: {missing}", at_most.as_secs()))
+}
+
+/// Repeats `check` until it succeeds or `at_most` has passed, and returns its last result.
+///
+/// # Errors
+/// The last log line of a node that ended.
+pub async fn wait_for<T>(
+    nodes: &mut [Node],
+    at_most: Duration,
+    check: impl AsyncFn() -> Result<T, String>,
+) -> Result<Result<T, String>, String> {
+    let started = Instant::now();
+    let mut checking = std::pin::pin!(async {
+        loop {
+            let checked = check().await;
+            if checked.is_ok() || started.elapsed() >= at_most {
+                return checked;
+            }
+            tokio::time::sleep(pause_after(started.elapsed(), LOOK_EVERY)).await;
+        }
+    });
     loop {
         check_alive(nodes)?;
-        let missing = match judge(&ask_each(&addresses, security).await) {
-            Ok(controller) => return Ok(controller),
-            Err(missing) => missing,
-        };
-        if Instant::now() >= deadline {
-            return Err(format!("the cluster does not serve after {} s: {missing}", at_most.as_secs()));
+        if let Ok(checked) = tokio::time::timeout(pause_after(started.elapsed(), LOOK_EVERY), &mut checking).await {
+            return Ok(checked);
         }
-        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 

@@ -3,41 +3,65 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Security};
 
+use super::Node;
+
 /// One node's description of the cluster, or why it gave none.
-pub type DescribeResult = Result<ClusterDescription, ClientError>;
+type DescribeResult = Result<ClusterDescription, ClientError>;
 
-/// Asks each node, by itself, how it sees the cluster.
-pub async fn ask_each(addresses: &[SocketAddr], security: &Security) -> Vec<(SocketAddr, DescribeResult)> {
-    let mut views = Vec::with_capacity(addresses.len());
-    for address in addresses {
-        views.push((*address, ask(*address, security).await));
+/// Long enough for an overloaded node, because each timeout costs that node another connection.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+/// A client for each node, which turns to that node only. The connections are kept, because TLS handshakes and
+/// authentication would take CPU from the cluster that is awaited.
+pub struct NodeClients(Vec<(SocketAddr, Client)>);
+
+impl NodeClients {
+    /// # Errors
+    /// None in practice: the addresses are well formed.
+    pub fn new(nodes: &[Node], security: &Security) -> Result<NodeClients, String> {
+        let options = ClientOptions {
+            client_id: "raftsman-cluster".to_owned(),
+            security: security.clone(),
+            connect_timeout: RESPONSE_TIMEOUT,
+            request_timeout: RESPONSE_TIMEOUT,
+            api_timeout: RESPONSE_TIMEOUT,
+            max_retry_backoff: if security.tls().is_some() { MAX_PAUSE } else { MAX_PAUSE / 5 },
+            ..ClientOptions::default()
+        };
+        let connect = |node: &Node| {
+            let address = node.layout().place.clients;
+            let client = Client::unconnected(&address.to_string(), options.clone());
+            Ok((address, client.map_err(|error| error.to_string())?))
+        };
+        nodes.iter().map(connect).collect::<Result<_, _>>().map(NodeClients)
     }
-    views
+
+    /// The clients, in the order of the nodes.
+    pub fn iter(&self) -> impl Iterator<Item = &Client> {
+        self.0.iter().map(|(_, client)| client)
+    }
+
+    /// Returns the active controller if the cluster serves.
+    ///
+    /// # Errors
+    /// What is still missing.
+    pub async fn check_ready(&self) -> Result<i32, String> {
+        let mut views = Vec::with_capacity(self.0.len());
+        for (address, client) in &self.0 {
+            views.push((*address, client.describe_cluster().await));
+        }
+        judge(&views)
+    }
 }
 
-/// A client that turns to one node only.
-///
-/// # Errors
-/// None in practice: the address is well formed.
-pub fn client_of(address: SocketAddr, security: &Security) -> Result<Client, ClientError> {
-    let max_wait = Duration::from_secs(2);
-    let options = ClientOptions {
-        client_id: "raftsman-cluster".to_owned(),
-        security: security.clone(),
-        connect_timeout: max_wait,
-        request_timeout: max_wait,
-        api_timeout: max_wait,
-        ..ClientOptions::default()
-    };
-    Client::unconnected(&address.to_string(), options)
-}
-
-async fn ask(address: SocketAddr, security: &Security) -> DescribeResult {
-    client_of(address, security)?.describe_cluster().await
+/// The pause before a cluster is asked again. It grows with the wait, because a slow cluster may be short of CPU.
+pub fn pause_after(waited: Duration, shortest: Duration) -> Duration {
+    (waited / 10).min(MAX_PAUSE).max(shortest)
 }
 
 /// Whether the cluster serves: every node sees every node, none fenced, and the same active controller. If not, why.
-pub fn judge(views: &[(SocketAddr, DescribeResult)]) -> Result<i32, String> {
+fn judge(views: &[(SocketAddr, DescribeResult)]) -> Result<i32, String> {
     let mut controllers = Vec::new();
     for (address, view) in views {
         let cluster = view.as_ref().map_err(|error| format!("{address} does not respond yet: {error}"))?;

@@ -1,4 +1,3 @@
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,7 +14,7 @@ use super::report::{KillReport, Report};
 use super::screen::Screen;
 use super::tamper::{Tamper, alter};
 use super::topic_state::{PartitionState, affected_by, judge_settled, leading, states_of};
-use crate::cluster::{Node, ask_each, bootstrap_servers, check_alive, client_of, judge, wait_until_ready};
+use crate::cluster::{Node, NodeClients, bootstrap_servers, check_alive, wait_for, wait_until_ready};
 
 /// The topic that everything goes through.
 const TOPIC: &str = "demo";
@@ -195,7 +194,7 @@ impl Story {
                 return Ok(gaps);
             }
             if Instant::now() >= deadline {
-                let (seconds, seen) = (WAIT_TIMEOUT.as_secs(), self.describe_waiting(&waiting).await);
+                let (seconds, seen) = (WAIT_TIMEOUT.as_secs(), self.describe_waiting(&waiting).await?);
                 return Err(format!(
                     "partitions {waiting:?} took no record for {seconds} s after node {victim} died; {seen}"
                 ));
@@ -205,10 +204,11 @@ impl Story {
     }
 
     /// How each running node sees the partitions that have not recovered.
-    async fn describe_waiting(&self, waiting: &[i32]) -> String {
+    async fn describe_waiting(&self, waiting: &[i32]) -> Result<String, String> {
+        let clients = NodeClients::new(&self.nodes, &Security::Plaintext)?;
         let mut seen = Vec::new();
-        for node in self.nodes.iter().filter(|node| node.process_id().is_some()) {
-            let view = self.view_of(node).await;
+        for (node, client) in self.nodes.iter().zip(clients.iter()).filter(|(node, _)| node.process_id().is_some()) {
+            let view = view_of(node.id(), client).await;
             seen.push(match view {
                 Ok(view) => {
                     let partitions = view.iter().filter(|partition| waiting.contains(&partition.index));
@@ -221,46 +221,18 @@ impl Story {
                 Err(error) => error,
             });
         }
-        seen.join("; ")
+        Ok(seen.join("; "))
     }
 
     /// Waits until every replica is in sync, leadership is spread and all nodes know it.
     async fn wait_until_settled(&mut self) -> Result<SettledCluster, String> {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
-        loop {
-            self.check_all()?;
-            let why_not = match self.look().await {
-                Ok(settled) => {
-                    self.progress.lock().phase.clear();
-                    return Ok(settled);
-                }
-                Err(why_not) => why_not,
-            };
-            if Instant::now() >= deadline {
-                return Err(format!("not every replica is in sync after {} s: {why_not}", WAIT_TIMEOUT.as_secs()));
-            }
-            tokio::time::sleep(LOOK_EVERY).await;
-        }
-    }
-
-    /// The partitions and the controller if the cluster has settled, otherwise what is missing.
-    async fn look(&self) -> Result<SettledCluster, String> {
-        let controller = judge(&ask_each(&self.addresses(), &Security::Plaintext).await)?;
-        let mut views = Vec::with_capacity(self.nodes.len());
-        for node in &self.nodes {
-            views.push(self.view_of(node).await?);
-        }
+        let clients = NodeClients::new(&self.nodes, &Security::Plaintext)?;
+        let ids = self.ids();
         let partitions = usize::try_from(self.plan.partitions).unwrap_or_default();
-        let partitions = judge_settled(&views, &self.ids(), partitions)?;
-        Ok(SettledCluster { partitions, controller })
-    }
-
-    /// The partitions as one node sees them.
-    async fn view_of(&self, node: &Node) -> Result<Vec<PartitionState>, String> {
-        let failed = |error: ClientError| format!("node {} does not describe the topic: {error}", node.id());
-        let client = client_of(node.layout().place.clients, &Security::Plaintext).map_err(failed)?;
-        let metadata = client.describe_topics(Some(&[TOPIC])).await.map_err(failed)?;
-        Ok(states_of(&metadata, TOPIC))
+        let settled = wait_for(&mut self.nodes, WAIT_TIMEOUT, async || look(&clients, &ids, partitions).await).await?;
+        self.check_all()?;
+        self.progress.lock().phase.clear();
+        settled.map_err(|why_not| format!("not every replica is in sync after {} s: {why_not}", WAIT_TIMEOUT.as_secs()))
     }
 
     /// Lets everything run undisturbed for a while, in which nothing may end.
@@ -343,11 +315,23 @@ impl Story {
         self.nodes.iter().map(Node::id).collect()
     }
 
-    fn addresses(&self) -> Vec<SocketAddr> {
-        self.nodes.iter().map(|node| node.layout().place.clients).collect()
-    }
-
     fn node(&mut self, id: i32) -> Result<&mut Node, String> {
         self.nodes.iter_mut().find(|node| node.id() == id).ok_or_else(|| format!("there is no node {id}"))
     }
+}
+
+/// The partitions and the controller if the cluster has settled, otherwise what is missing.
+async fn look(clients: &NodeClients, ids: &[i32], partitions: usize) -> Result<SettledCluster, String> {
+    let controller = clients.check_ready().await?;
+    let mut views = Vec::with_capacity(ids.len());
+    for (id, client) in ids.iter().zip(clients.iter()) {
+        views.push(view_of(*id, client).await?);
+    }
+    Ok(SettledCluster { partitions: judge_settled(&views, ids, partitions)?, controller })
+}
+
+/// The partitions as one node sees them.
+async fn view_of(id: i32, client: &Client) -> Result<Vec<PartitionState>, String> {
+    let failed = |error: ClientError| format!("node {id} does not describe the topic: {error}");
+    Ok(states_of(&client.describe_topics(Some(&[TOPIC])).await.map_err(failed)?, TOPIC))
 }

@@ -29,7 +29,9 @@ pub fn connect_within(
         loop {
             let failure = match Client::connect(servers, options.clone()).await {
                 Ok(client) if !client.metadata().brokers.is_empty() => return Ok(client),
-                Ok(_) => Failure::Message(format!("{servers} has not joined a cluster yet; the node's log says why")),
+                Ok(_) => Failure::Message(format!(
+                    "{servers} has not joined a cluster yet, or all brokers are fenced; the node's log says why"
+                )),
                 Err(error @ ClientError::Connection { .. }) if is_temporary(&error) => {
                     Failure::Message(format!("{error}; the node may not have joined its cluster yet, see its log"))
                 }

@@ -5,9 +5,11 @@ use std::time::{Duration, Instant};
 use raftsman_client::{Client, ClientError, ClientOptions, Metadata, NewTopic, OffsetAt, Security};
 use raftsman_types::{Backoff, ErrorCode, TopicPartition};
 
-use crate::cluster::{Node, READY_WITHIN};
+use crate::cluster::{Node, READY_WITHIN, pause_after};
 
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(2), max: Duration::from_millis(20) };
+/// A retry on a secured cluster can cost a TLS handshake and authentication.
+const MAX_SECURE_BACKOFF: Duration = Duration::from_millis(500);
 /// The client ID, and the ID of a group and a transaction that are looked up but never created.
 const ID: &str = "raftsman-cluster";
 /// A node that has started without a controller quorum does not respond until the quorum returns.
@@ -27,7 +29,7 @@ impl Probe {
             client_id: ID.to_owned(),
             security: security.clone(),
             retry_backoff: BACKOFF.initial,
-            max_retry_backoff: BACKOFF.max,
+            max_retry_backoff: if security.tls().is_some() { MAX_SECURE_BACKOFF } else { BACKOFF.max },
             ..ClientOptions::default()
         };
         let client = |node: &&Node| {
@@ -96,7 +98,7 @@ impl Probe {
             if started.elapsed() > READY_WITHIN {
                 return Err(format!("timed out after {} s: {missing}", READY_WITHIN.as_secs()));
             }
-            tokio::time::sleep(BACKOFF.max).await;
+            tokio::time::sleep(pause_after(started.elapsed(), BACKOFF.max)).await;
         }
     }
 
@@ -109,15 +111,14 @@ impl Probe {
     }
 
     async fn wait_until(&self, check: &Condition<'_>) -> Result<Vec<Metadata>, String> {
-        let (started, mut pause) = (Instant::now(), BACKOFF.initial);
+        let started = Instant::now();
         loop {
             let views = self.views().await?;
             let Err(missing) = check(&views) else { return Ok(views) };
             if started.elapsed() > READY_WITHIN {
                 return Err(format!("timed out after {} s: {missing}", READY_WITHIN.as_secs()));
             }
-            tokio::time::sleep(pause).await;
-            pause = BACKOFF.after(pause);
+            tokio::time::sleep(pause_after(started.elapsed(), BACKOFF.initial)).await;
         }
     }
 }
