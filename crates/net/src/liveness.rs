@@ -135,9 +135,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             ready!(Pin::new(&mut self.timer).poll(cx));
             self.read_waiting_bytes(cx)?;
             let now = Instant::now();
-            let ping_at = self.keep_alive.ping_at(self.last_read);
+            let ping_at = self.last_read + extend(self.keep_alive.ping_at(self.last_read) - self.last_read);
             let extended = self.last_read + extend(self.keep_alive.silence_limit);
-            if now < ping_at {
+            if now < ping_at && !self.awaits_response {
                 self.timer = Timer::at(ping_at);
             } else if self.awaits_response && now < extended {
                 self.timer = Timer::at(extended);

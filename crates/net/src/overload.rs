@@ -12,8 +12,9 @@ use raftsman_types::MonotonicTime;
 
 use crate::clock::monotonic_time;
 
-/// Timeouts are multiplied by the mean lateness in these units.
-const UNIT: Duration = Duration::from_millis(20);
+/// Timeouts are multiplied by the square of the mean lateness in these units. A request waits for the CPU many times, so
+/// under a CPU quota it can take seconds although no timer is later than the quota's period of 100 ms.
+const UNIT: Duration = Duration::from_millis(28);
 const MAX_SLOWDOWN: u32 = 10;
 /// Limits the effect of one blocked thread on the mean.
 const MAX_SAMPLE: Duration = Duration::from_millis(400);
@@ -69,7 +70,7 @@ impl Lateness {
         }
         self.sum += sample.min(MAX_SAMPLE);
         self.count += 1;
-        (self.sustained.div_duration_f64(UNIT) as u32).clamp(1, MAX_SLOWDOWN)
+        (self.sustained.div_duration_f64(UNIT).powi(2) as u32).clamp(1, MAX_SLOWDOWN)
     }
 }
 
@@ -92,7 +93,7 @@ mod tests {
         assert_eq!(after(50, 30), [1; 50]);
         assert_eq!(after(1, 60_000), [1]);
         assert_eq!(after(50, 1), [1; 50], "a single pause");
-        assert_eq!(after(8, 110)[7], 5);
+        assert_eq!(after(12, 65)[11], 5);
         assert_eq!(after(4, 5000)[3], MAX_SLOWDOWN);
         let recovery = after(100, 0);
         assert_eq!([recovery[10], recovery[99]], [MAX_SLOWDOWN, 1]);

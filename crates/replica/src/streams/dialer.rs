@@ -6,6 +6,7 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use futures::Stream;
+use raftsman_net::overload::extend;
 use raftsman_rpc::replica as pb;
 use raftsman_rpc::replication::{LeaderFrameReader, replicate};
 use raftsman_types::{Backoff, MonotonicTime};
@@ -149,7 +150,7 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
         .map_err(|e| broken(&e))?;
     // Allow for one maximum-size batch beyond `frame_bytes`, because the leader never splits a batch across frames.
     let max_frame_bytes = core.config.frame_bytes + core.config.max_batch_bytes + MAX_FRAME_OVERHEAD_BYTES;
-    let replied = tokio::time::timeout(timeouts.connect, replicate(channel, frames, max_frame_bytes)).await;
+    let replied = tokio::time::timeout(extend(timeouts.connect), replicate(channel, frames, max_frame_bytes)).await;
     match replied {
         Ok(Ok(incoming)) => Ok(incoming),
         Ok(Err(status)) => Err(ended(status)),
