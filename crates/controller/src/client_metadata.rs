@@ -14,15 +14,15 @@ use crate::raft::Quorum;
 /// the stored image are closed if its credentials or TLS settings turn out to be outdated.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
     let KafkaClients { security, publish, secondary, .. } = clients;
-    let stored = quorum.feed().image();
+    let stored = quorum.node.feed().image();
     let listeners = secondary.iter().map(|listener| &listener.security).chain([&security]);
     let has_sasl = listeners.clone().any(|listener| listener.sasl.is_some());
     let tls: Vec<_> = listeners.filter_map(|listener| listener.tls.clone()).map(|tls| (tls.config(), tls)).collect();
     publish(stored.clone(), false);
     async move {
-        quorum.wait_until_caught_up().await;
-        let mut versions = quorum.feed().watch_version();
-        let current = quorum.feed().image();
+        quorum.node.wait_until_caught_up().await;
+        let mut versions = quorum.node.feed().watch_version();
+        let current = quorum.node.feed().image();
         let mut are_valid = !has_sasl || keeps_credentials(&stored, &current);
         drop(stored);
         publish(current, true);
@@ -35,7 +35,7 @@ pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> im
         };
         let publishing = async {
             while versions.changed().await.is_ok() {
-                publish(quorum.feed().image(), true);
+                publish(quorum.node.feed().image(), true);
             }
         };
         tokio::join!(resolving, publishing);

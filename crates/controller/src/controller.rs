@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
 use raftsman_net::runtime::{BoxFuture, block_on, boxed, current_thread};
@@ -19,6 +20,7 @@ use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{Quorum, QuorumState, RaftService, StoppedController, Storage, salvage};
+use crate::readiness::{Recovery, track_recovery};
 use crate::rebuild::{open_directory, open_or_rebuild};
 use crate::service::{
     ControllerService, Driver, Input, LoadSurvey, RunningNotice, Workers, survey_while_leading, track_member_addresses,
@@ -100,6 +102,7 @@ impl Controller {
         let (background, background_thread) = spawn("metadata-feed", wait_for_driver(active_receiver.clone()))?;
         let actor = actor_config(&config);
         let loads = LoadSurvey::new(config.inter_broker_security.clone());
+        let recovery = Arc::new(Mutex::new(Recovery::new(actor.session_timeout)));
         let raft = RaftThread {
             config,
             listener,
@@ -108,6 +111,7 @@ impl Controller {
             feeders: background.clone(),
             health,
             clients: clients.clone(),
+            recovery: recovery.clone(),
         };
         let (ready, readiness) = std::sync::mpsc::sync_channel(1);
         let (_, raft_thread) = spawn("raft", Box::pin(raft.run(storage, ready, stopped)))?;
@@ -115,7 +119,7 @@ impl Controller {
         let stopped_early = |_| StartError::Raft("Raft stopped during startup".to_owned());
         let (quorum, states) = readiness.recv().map_err(stopped_early)??;
         let weak_quorum = Arc::downgrade(&quorum);
-        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone());
+        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), recovery);
         let driver =
             Driver::run(quorum, actor, loads, Workers { decisions, background }, input_receiver, states, active);
         let (_, actor_thread) = spawn("controller", Box::pin(driver))?;
@@ -187,6 +191,7 @@ struct RaftThread {
     feeders: Handle,
     health: watch::Sender<ControllerHealth>,
     clients: Option<KafkaClients>,
+    recovery: Arc<Mutex<Recovery>>,
 }
 
 type Started = Result<(Arc<Quorum>, watch::Receiver<QuorumState>), StartError>;
@@ -207,7 +212,7 @@ impl RaftThread {
                 return;
             }
         };
-        let states = quorum.watch_state();
+        let states = quorum.node.watch_state();
         let _ = ready.send(Ok((quorum.clone(), states.clone())));
 
         let survey = survey_while_leading(quorum.clone(), states.clone(), self.inputs.clone());
@@ -215,47 +220,36 @@ impl RaftThread {
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
         let routes = routes.add_service(RunningNotice::server(&quorum));
         let mut tasks = tokio::task::JoinSet::new();
-        tasks.spawn(boxed(quorum.clone().stop_at_unsupported_level()));
+        for task in quorum.tasks(&self.config) {
+            tasks.spawn(task);
+        }
         tasks.spawn(boxed(survey));
-        tasks.spawn(boxed(quorum.clone().watch_leaders()));
-        tasks.spawn(boxed(quorum.clone().run_succession()));
-        tasks.spawn(boxed(quorum.clone().measure_distances()));
-        tasks.spawn(boxed(quorum.clone().measure_flush_times()));
-        tasks.spawn(boxed(quorum.clone().maintain_membership()));
-        tasks.spawn(boxed(quorum.clone().keep_verifying()));
-        tasks.spawn(boxed(quorum.clone().keep_acknowledgements()));
-        tasks.spawn(boxed(quorum.clone().log_while_leaderless()));
-        tasks.spawn(boxed(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes)));
-        tasks.spawn(boxed(quorum.clone().become_member(self.config.cluster_id.clone())));
+        tasks.spawn(boxed(track_recovery(quorum.clone(), self.recovery)));
         let limits = &self.config.listener_limits;
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
         tasks.spawn(boxed(track_member_addresses(quorum.clone(), limiter.clone())));
-        tasks.spawn(boxed(quorum.clone().track_catch_up()));
         if let Some(clients) = &self.clients {
             tasks.spawn(boxed(publish_metadata(quorum.clone(), clients.clone())));
-        }
-        if self.config.joins_as_voter || self.config.initial_controllers.len() > 1 {
-            tasks.spawn(boxed(quorum.clone().auto_join_as_voter()));
         }
         let last_health = self.health.clone();
         tasks.spawn(boxed(publish_health(self.config, quorum.clone(), states, self.active, self.health)));
         tokio::select! {
             served = serve(listener, limiter, routes, self.clients) => {
                 let reason = served.err().map_or_else(String::new, |error| format!(": {error}"));
-                quorum.fail(format!("the controller's listener has ended{reason}"));
+                quorum.node.fail(format!("the controller's listener has ended{reason}"));
             }
             // An error means that the handle was dropped, which also stops the controller.
             _ = stopped => {}
-            () = wait_for_failure(quorum.watch_failure()) => {}
+            () = wait_for_failure(quorum.node.watch_failure()) => {}
         }
         tasks.shutdown().await;
-        let failure = quorum.watch_failure().borrow().clone();
+        let failure = quorum.node.watch_failure().borrow().clone();
         last_health.send_modify(|health| {
             health.is_active = false;
             health.failure = failure;
         });
-        quorum.snapshot_if_alone().await;
-        quorum.stop().await;
+        quorum.node.snapshot_if_alone().await;
+        quorum.node.stop().await;
     }
 }
 
@@ -288,17 +282,17 @@ async fn wait_for_failure(mut failure: watch::Receiver<Option<String>>) {
 
 fn health_of(config: &ControllerConfig, quorum: &Quorum, state: &QuorumState, active: bool) -> ControllerHealth {
     let voters = state.members.iter().filter(|member| member.is_voter).count();
-    let image = quorum.feed().image();
+    let image = quorum.node.feed().image();
     ControllerHealth {
         node_id: config.node_id,
         cluster_id: image.cluster_id,
-        bound_to: quorum.identity().binding().map(|binding| binding.cluster_id),
+        bound_to: quorum.node.identity().binding().map(|binding| binding.cluster_id),
         active_controller: state.leader.as_ref().map(|leader| leader.node_id),
         is_active: active,
         metadata_version: image.version,
         voters,
         learners: state.members.len() - voters,
-        failure: quorum.watch_failure().borrow().clone(),
+        failure: quorum.node.watch_failure().borrow().clone(),
     }
 }
 
@@ -309,9 +303,9 @@ async fn publish_health(
     mut active: watch::Receiver<bool>,
     health: watch::Sender<ControllerHealth>,
 ) {
-    let mut versions = quorum.feed().watch_version();
-    let mut bindings = quorum.identity().watch_binding();
-    let mut failures = quorum.watch_failure();
+    let mut versions = quorum.node.feed().watch_version();
+    let mut bindings = quorum.node.identity().watch_binding();
+    let mut failures = quorum.node.watch_failure();
     loop {
         let now = health_of(&config, &quorum, &states.borrow(), *active.borrow());
         health.send_if_modified(|before| {
@@ -370,7 +364,7 @@ impl ControllerHandle {
     pub async fn wait_until_broker_is_fenced(&self) {
         let health = self.health();
         let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };
-        let feed = quorum.feed();
+        let feed = quorum.node.feed();
         let image = feed.image();
         if !image.brokers.keys().any(|id| *id != health.node_id && image.is_active(*id)) {
             return;

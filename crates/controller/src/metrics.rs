@@ -1,12 +1,14 @@
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
+use crate::readiness::Recovery;
 
 /// How long to wait for Raft's metrics. A timeout is needed because Raft does not respond while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -16,6 +18,7 @@ const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
 pub struct ControllerMetrics {
     quorum: Weak<Quorum>,
     health: watch::Receiver<ControllerHealth>,
+    recovery: Arc<Mutex<Recovery>>,
 }
 
 #[derive(Debug, Clone)]
@@ -48,43 +51,47 @@ pub struct ClusterMeasures {
 }
 
 impl ControllerMetrics {
-    pub(crate) fn new(quorum: Weak<Quorum>, health: watch::Receiver<ControllerHealth>) -> ControllerMetrics {
-        ControllerMetrics { quorum, health }
+    pub(crate) fn new(
+        quorum: Weak<Quorum>,
+        health: watch::Receiver<ControllerHealth>,
+        recovery: Arc<Mutex<Recovery>>,
+    ) -> ControllerMetrics {
+        ControllerMetrics { quorum, health, recovery }
     }
 
     /// Returns the controller's metadata image, or `None` if the controller has stopped. The image is empty until the
     /// controller has caught up with the quorum.
     pub fn image(&self) -> Option<MetadataImage> {
-        Some(self.quorum.upgrade()?.current_image())
+        Some(self.quorum.upgrade()?.node.current_image())
     }
 
     /// Returns the reason if this controller should be a voter but is not voting.
     pub fn why_not_voting(&self) -> Option<&'static str> {
-        self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.why_not_voting())
+        self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.verification.why_not_voting())
     }
 
     /// Whether this controller leads the quorum, or has just heard from its leader.
     pub fn has_leader(&self) -> bool {
-        self.quorum.upgrade().is_some_and(|quorum| quorum.has_leader())
+        self.quorum.upgrade().is_some_and(|quorum| quorum.verification.has_leader())
     }
 
     /// Whether this controller's last outage ended so long ago that unreachable brokers know that they are fenced.
     pub fn has_recovered(&self) -> bool {
-        self.quorum.upgrade().is_some_and(|quorum| quorum.has_recovered())
+        self.recovery.lock().has_ended(tokio::time::Instant::now())
     }
 
     /// Collects the current metrics. Returns `None` if the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;
-        let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.measure()).await.ok().flatten();
-        let image = quorum.feed().image();
+        let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.node.measure()).await.ok().flatten();
+        let image = quorum.node.feed().image();
         Some(ControllerMeasures {
             health: self.health.borrow().clone(),
             raft,
             cluster: ClusterMeasures::of(&image),
-            partition_bytes: image.partition_bytes(quorum.node_id()),
-            partition_budget: image.partition_budget(quorum.node_id(), quorum.limits),
-            unclean_elections: quorum.unclean_elections.get(),
+            partition_bytes: image.partition_bytes(quorum.node.node_id()),
+            partition_budget: image.partition_budget(quorum.node.node_id(), quorum.node.limits),
+            unclean_elections: quorum.node.unclean_elections.get(),
         })
     }
 }
@@ -112,8 +119,6 @@ impl ClusterMeasures {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use raftsman_metadata::{PartitionImage, TopicImage};
     use raftsman_types::TopicId;
 

@@ -1,24 +1,32 @@
 //! The Raft quorum, which replicates the metadata log between controllers. Only this module uses openraft and sled.
 //!
-//! Each submodule depends only on those listed before it: `types`, `kv` (the key-value store), `storage` (log,
-//! snapshots and state machine), `network` (messages to other controllers), `quorum` (the running Raft node),
-//! `membership` (voters and learners), `service` (messages from other controllers).
+//! Each submodule depends only on those listed before it: `env` (clock, tasks and connections), `types`, `kv` (the
+//! key-value store), `storage` (log, snapshots and state machine), `network` (messages to other controllers), `node` (the
+//! running Raft node), `verification` (outdated or copied logs), `election` (fast failover and handover), `membership`
+//! (voters and learners), `quorum` (all parts together), `service` (messages from other controllers).
+//! `simulation` runs them all under a seed.
 
+mod election;
+mod env;
 pub(crate) mod hostile;
 mod kv;
 mod membership;
 mod network;
-mod peer_checks;
+mod node;
 mod quorum;
 mod service;
+#[cfg(test)]
+mod simulation;
 mod storage;
 mod types;
+mod verification;
 
+pub(crate) use env::{Dial, dial};
 pub use membership::reform::RunningController;
-pub(crate) use network::peers::{Dial, dial};
-pub(crate) use quorum::description::wait_for_leader;
-pub use quorum::measures::RaftMeasures;
-pub(crate) use quorum::{Proposal, Quorum, QuorumState};
+pub(crate) use node::description::wait_for_leader;
+pub use node::measures::RaftMeasures;
+pub(crate) use node::{Proposal, QuorumState};
+pub(crate) use quorum::Quorum;
 pub(crate) use service::RaftService;
 pub use storage::METADATA_DIRECTORIES;
 pub(crate) use storage::feed::{FeedRead, MetadataFeed};

@@ -46,11 +46,11 @@ impl ControllerService {
         let service =
             ControllerService { quorum: quorum.clone(), states, inputs, next_stream: AtomicU64::new(0), feeders };
         let server = ControllerServer::new(service).max_decoding_message_size(MAX_CONTROLLER_REQUEST_BYTES);
-        Authorized::new(server, authorizer, move || Arc::new(quorum.current_image()))
+        Authorized::new(server, authorizer, move || Arc::new(quorum.node.current_image()))
     }
 
     fn cluster_id(&self) -> Option<Arc<str>> {
-        self.quorum.identity().binding().map(|binding| binding.cluster_id)
+        self.quorum.node.identity().binding().map(|binding| binding.cluster_id)
     }
 
     /// Returns the metadata version that each connected broker has applied. Returns nothing if the driver is too busy
@@ -79,7 +79,7 @@ impl ControllerService {
     fn check(&self, sender: Option<&pb::Sender>) -> Result<(), Status> {
         let sender = convert::sender(sender).map_err(|e| reply::malformed(&e))?;
         self.check_cluster(&sender.cluster_id)?;
-        self.quorum.note_caller(BrokerId(sender.broker_id));
+        self.quorum.node.note_caller(BrokerId(sender.broker_id));
         Ok(())
     }
 
@@ -147,7 +147,7 @@ impl controller_server::Controller for ControllerService {
                 cluster_id: String::new(),
             }));
         }
-        self.quorum.note_caller(BrokerId(sender.broker_id));
+        self.quorum.node.note_caller(BrokerId(sender.broker_id));
         let (decided, _) = self.decide(convert::register_broker(&request), REQUEST_TIMEOUT).await?;
         reply::register_broker(decided).map(Response::new)
     }
@@ -272,7 +272,7 @@ impl controller_server::Controller for ControllerService {
         if request.api_key == i32::from(ApiKey::UpdateFeatures.code()) {
             // Refresh the controllers' supported features before deciding UpdateFeatures, because a controller may have
             // restarted with another release.
-            let controllers = self.quorum.survey_controllers().await;
+            let controllers = self.quorum.members.survey_controllers().await;
             self.inputs.send(Input::Controllers(controllers)).await.map_err(|_| reply::not_active(None))?;
         }
         if let decide::Request::Forwarded(forwarded) = &mut forwarded
@@ -307,9 +307,9 @@ impl controller_server::Controller for ControllerService {
         &self,
         _request: Request<pb::DescribeQuorumRequest>,
     ) -> Result<Response<pb::DescribeQuorumReply>, Status> {
-        let state = self.quorum.state();
+        let state = self.quorum.node.state();
         // As in Kafka, a configured voter that has not joined is shown as a voter that has never fetched.
-        let absent = self.quorum.absent_voters(&state);
+        let absent = self.quorum.members.absent_voters(&state);
         let members = state
             .members
             .iter()
@@ -320,8 +320,8 @@ impl controller_server::Controller for ControllerService {
                 voter: member.is_voter,
                 last_log_index: member.last_log_index,
                 directory_id: raftsman_rpc::id_bytes(member.node.directory_id.0),
-                ms_since_response: self.quorum.contact(member).responded_at.map(|at| millis(at.elapsed())),
-                ms_since_caught_up: self.quorum.contact(member).caught_up.map(|at| millis(at.elapsed())),
+                ms_since_response: self.quorum.node.contact(member).responded_at.map(|at| millis(at.elapsed())),
+                ms_since_caught_up: self.quorum.node.contact(member).caught_up.map(|at| millis(at.elapsed())),
             })
             .chain(absent.iter().map(|(id, address)| pb::QuorumMember {
                 node_id: id.0,
@@ -332,9 +332,9 @@ impl controller_server::Controller for ControllerService {
             .collect();
         Ok(Response::new(pb::DescribeQuorumReply {
             cluster_id: self.cluster_id().unwrap_or_default().to_string(),
-            node_id: self.quorum.node_id().0,
+            node_id: self.quorum.node.node_id().0,
             active_controller: state.leader.map(|leader| leader.node_id.0),
-            metadata_version: self.quorum.feed().image().version,
+            metadata_version: self.quorum.node.feed().image().version,
             members,
             brokers: self.broker_positions().await,
         }))

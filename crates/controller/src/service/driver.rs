@@ -100,8 +100,8 @@ impl Driver {
         // An unbounded channel is safe, because few tasks run at a time: one decision, one proposal, one balancer plan,
         // and one probe per broker.
         let (done_sender, mut done) = mpsc::unbounded_channel();
-        let mut bindings = quorum.identity().watch_binding();
-        let mut versions = quorum.feed().watch_version();
+        let mut bindings = quorum.node.identity().watch_binding();
+        let mut versions = quorum.node.feed().watch_version();
         let mut driver = Driver {
             quorum,
             actor: None,
@@ -183,10 +183,10 @@ impl Driver {
         self.leads_in_term = term;
         self.deletion = DeletionMonitor::new(self.config.node_id, self.now());
         if term.is_some() {
-            if self.quorum.feed().image().cluster_id.is_none() {
+            if self.quorum.node.feed().image().cluster_id.is_none() {
                 self.survey_for_new_cluster().await;
             } else if !self.config.settings.initial_users.is_empty()
-                && self.quorum.feed().image().scram_users.is_empty()
+                && self.quorum.node.feed().image().scram_users.is_empty()
             {
                 tracing::warn!(
                     "the cluster has no SCRAM users, and this controller's initial users are ignored because the \
@@ -203,10 +203,11 @@ impl Driver {
     /// replaying the metadata log shows that the cluster already exists.
     async fn survey_for_new_cluster(&mut self) {
         let quorum = self.quorum.clone();
-        let mut versions = quorum.feed().watch_version();
+        let mut versions = quorum.node.feed().watch_version();
         let replayed =
-            async { while quorum.feed().image().cluster_id.is_none() && versions.changed().await.is_ok() {} };
-        let surveyed = futures::future::join(quorum.survey_controllers(), quorum.survey_initial_users());
+            async { while quorum.node.feed().image().cluster_id.is_none() && versions.changed().await.is_ok() {} };
+        let surveyed =
+            futures::future::join(quorum.members.survey_controllers(), quorum.members.survey_initial_users());
         let (controllers, initial_users) = tokio::select! {
             responses = surveyed => responses,
             () = replayed => return,
@@ -218,7 +219,7 @@ impl Driver {
     }
 
     fn advance(&mut self) {
-        self.step(Event::ImageAdvanced(self.quorum.feed().image()));
+        self.step(Event::ImageAdvanced(self.quorum.node.feed().image()));
     }
 
     fn finish(&mut self, done: TaskResult) {
@@ -264,7 +265,7 @@ impl Driver {
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
             Input::Limits(limits) => self.step(Event::LimitsSurveyed(limits)),
             Input::Clocks(clocks) => {
-                self.deletion.record_voter_clocks(self.clocks(), &self.quorum.feed().image(), &clocks)
+                self.deletion.record_voter_clocks(self.clocks(), &self.quorum.node.feed().image(), &clocks)
             }
             Input::CheckDeletion(request, response) => {
                 if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
@@ -327,7 +328,7 @@ impl Driver {
                 self.streams.remove(&stream);
             }
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
-            Effect::TransferLeadership => self.quorum.offer_leadership(),
+            Effect::TransferLeadership => self.quorum.election.offer_leadership(),
             Effect::PlanMoves(image) => self.plan_moves(*image),
             Effect::Active(active) => {
                 let role = if active { "is now active" } else { "is no longer active" };
@@ -347,7 +348,7 @@ impl Driver {
         let quorum = self.quorum.clone();
         let done = self.done.clone();
         tokio::spawn(boxed(async move {
-            let outcome = match quorum.propose(&entry).await {
+            let outcome = match quorum.node.propose(&entry).await {
                 Proposal::Applied { outcome: EntryOutcome::Applied, version } => ProposalOutcome::Applied { version },
                 Proposal::Applied { outcome: EntryOutcome::Stale, .. } => ProposalOutcome::Stale,
                 Proposal::Rejected => ProposalOutcome::NotProposed,
@@ -365,7 +366,7 @@ impl Driver {
         tokio::spawn(boxed(async move {
             // Allow for network latency in the probe's timeout. The latency to the other controllers serves as an
             // estimate of the latency to the broker.
-            let result = match dial(&host, port, quorum.with_distance(timeout)).await {
+            let result = match dial(&host, port, quorum.node.timeouts.extend(timeout)).await {
                 Dial::Connected => ProbeResult::Responded,
                 Dial::ConnectionRefused => ProbeResult::ConnectionRefused,
                 Dial::NoResponse => ProbeResult::NoResponse,

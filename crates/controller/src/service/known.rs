@@ -23,11 +23,11 @@ const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) async fn track_member_addresses(quorum: Arc<Quorum>, limiter: Arc<ControllerLimiter>) {
     let mut addresses = Addresses::new();
     loop {
-        let hosts = quorum.hosts();
+        let hosts = quorum.node.hosts();
         addresses.retain(|host, _| hosts.contains(host));
         resolve(&hosts, &mut addresses, |known| limiter.know(known.values().flatten().copied())).await;
         let resolved_at = Instant::now();
-        while resolved_at.elapsed() < RESOLVE_EVERY && quorum.hosts() == hosts {
+        while resolved_at.elapsed() < RESOLVE_EVERY && quorum.node.hosts() == hosts {
             sleep_until_tick(LOOK_EVERY).await;
         }
     }

@@ -22,12 +22,12 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
     timeout: Duration,
 ) -> Option<NodeSurvey> {
     let began = Instant::now();
-    let version = quorum.feed().image().version;
-    let before = quorum.state();
+    let version = quorum.node.feed().image().version;
+    let before = quorum.node.state();
     let term = before.leads_in_term?;
     let log_end = before.members.iter().map(|member| member.last_log_index).max()?;
     let is_voter = before.members.iter().any(|member| member.is_voter && member.node.node_id == node);
-    let probes = if is_voter { quorum.probe_links().await } else { BTreeMap::new() };
+    let probes = if is_voter { quorum.node.probe_links().await } else { BTreeMap::new() };
     let broken = BTreeSet::from_iter(probes.iter().flat_map(|(from, all)| all.iter().map(|to| (*from, BrokerId(*to)))));
     loop {
         sleep(POLL_INTERVAL).await;
@@ -38,19 +38,19 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
                 survey.responsive_brokers.insert(BrokerId(position.broker_id));
             }
         }
-        let state = quorum.state();
+        let state = quorum.node.state();
         if state.leads_in_term != Some(term) {
             return None;
         }
         for voter in state.members.iter().filter(|member| member.is_voter) {
             let id = voter.node.node_id;
-            let has_responded = id == quorum.node_id() || probes.contains_key(&id);
+            let has_responded = id == quorum.node.node_id() || probes.contains_key(&id);
             match has_responded && voter.last_log_index >= log_end {
                 true => survey.responsive_voters.push(id),
                 false => survey.missing_voters.push(id),
             }
         }
-        let image = quorum.feed().image();
+        let image = quorum.node.feed().image();
         let mut brokers = image.brokers.keys().filter(|id| **id != node && image.is_active(**id));
         let awaits_broker = brokers.any(|id| !survey.responsive_brokers.contains(id));
         let awaits_voter = is_voter && waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| *id != node);

@@ -62,7 +62,7 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
     let quorum = Quorum::start(&config, storage).await.unwrap();
     let mut image = MetadataImage::default();
     image.allow_all_but("alice", &[(operation, Resource::Cluster)]);
-    quorum.feed().replace(image);
+    quorum.node.feed().replace(image);
     (quorum, home)
 }
 
@@ -70,14 +70,14 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
 async fn grpc_methods_require_cluster_action() {
     let (quorum, _home) = denying(Operation::ClusterAction).await;
     let controller =
-        ControllerService::server(quorum.clone(), quorum.watch_state(), mpsc::channel(1).0, Handle::current());
+        ControllerService::server(quorum.clone(), quorum.node.watch_state(), mpsc::channel(1).0, Handle::current());
     let mut routes = Routes::new(RaftService::server(quorum.clone())).add_service(controller);
     routes = routes.add_service(super::RunningNotice::server(&quorum));
     let early = http::Request::post("/raftsman.controller.v1.Controller/WatchMetadata");
     let early = early.extension(Caller::of(Principal::User("bob".into()))).body(Body::empty()).unwrap();
     let rejection = Status::from_header_map(routes.call(early).await.unwrap().headers()).unwrap();
     assert_eq!(rejection.code(), Code::PermissionDenied, "the stored ACLs may be stale");
-    quorum.set_caught_up();
+    quorum.node.set_caught_up();
     let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
     for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_rejected) in [("alice", true), ("bob", false)] {
@@ -89,7 +89,7 @@ async fn grpc_methods_require_cluster_action() {
             assert_ne!(code, Some(Code::Unimplemented), "{path}");
         }
     }
-    quorum.stop().await;
+    quorum.node.stop().await;
 }
 
 #[tokio::test]
@@ -104,5 +104,5 @@ async fn voter_changes_require_alter_on_the_cluster() {
         assert_eq!(ask(&quorum, principal, &add).await.error_code, code.code(), "{principal}");
         assert_eq!(ask(&quorum, principal, &remove).await.error_code, code.code(), "{principal}");
     }
-    quorum.stop().await;
+    quorum.node.stop().await;
 }

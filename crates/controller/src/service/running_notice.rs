@@ -13,7 +13,7 @@ pub(crate) struct RunningNotice(Arc<MetadataFeed>);
 
 impl RunningNotice {
     pub fn server(quorum: &Quorum) -> Authorized<TakeoverServer<RunningNotice>> {
-        let feed = quorum.feed().clone();
+        let feed = quorum.node.feed().clone();
         let server = TakeoverServer::new(RunningNotice(feed.clone()));
         Authorized::new(server, quorum.authorizer.clone(), move || Arc::new(feed.image()))
     }

@@ -28,9 +28,9 @@ pub(crate) async fn survey_while_leading(
     states: watch::Receiver<QuorumState>,
     inputs: mpsc::Sender<Input>,
 ) {
-    let features = || async { Input::Controllers(quorum.survey_controllers().await) };
-    let limits = || async { Input::Limits(quorum.survey_limits().await) };
-    let clocks = || async { Input::Clocks(quorum.read_clocks().await) };
+    let features = || async { Input::Controllers(quorum.members.survey_controllers().await) };
+    let limits = || async { Input::Limits(quorum.members.survey_limits().await) };
+    let clocks = || async { Input::Clocks(quorum.node.read_clocks().await) };
     tokio::join!(
         hand_over_for_stranded_brokers(&quorum, states.clone()),
         repeat(states.clone(), &inputs, FEATURES_INTERVAL, features),
@@ -47,11 +47,11 @@ async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Rece
     while states.wait_for(|state| state.leads_in_term.is_some() && state.members.len() > 1).await.is_ok() {
         let is_same_term = std::mem::replace(&mut term, states.borrow().leads_in_term) == term;
         let is_stranded = is_same_term
-            && misses_brokers(&quorum.feed().image(), quorum.node_id())
-            && quorum.stranded_brokers().await.iter().any(|id| !quorum.feed().image().is_active(*id));
+            && misses_brokers(&quorum.node.feed().image(), quorum.node.node_id())
+            && quorum.node.stranded_brokers().await.iter().any(|id| !quorum.node.feed().image().is_active(*id));
         polls = if is_stranded { polls + 1 } else { 0 };
         if polls >= STRANDED_POLLS * slowdown() && Instant::now() >= allowed_at {
-            quorum.transfer_leadership();
+            quorum.election.transfer_leadership();
             if allowed_at.elapsed() > STRANDED_BACKOFF.1 {
                 backoff = STRANDED_BACKOFF.0;
             }

@@ -70,7 +70,7 @@ fn decode(request: &ForwardRequest) -> Result<Option<(Change, i16)>, DecodeError
 }
 
 async fn carry_out(quorum: &Quorum, caller: &Caller, change: &Change, limit: Duration) -> Result<(), RequestError> {
-    let image = quorum.feed().image();
+    let image = quorum.node.feed().image();
     if !quorum.authorizer.is_authorized(&image, caller, Operation::Alter, Resource::Cluster) {
         let message = "Cluster authorization failed.".to_owned();
         return Err(RequestError { code: ErrorCode::ClusterAuthorizationFailed, message });
@@ -87,10 +87,10 @@ async fn carry_out(quorum: &Quorum, caller: &Caller, change: &Change, limit: Dur
     match change {
         Change::Add(add) => {
             let limit = limit.saturating_sub(REPLY_MARGIN);
-            quorum.add_voter(BrokerId(add.voter_id), DirectoryId(add.voter_directory_id), limit).await
+            quorum.members.add_voter(BrokerId(add.voter_id), DirectoryId(add.voter_directory_id), limit).await
         }
         Change::Remove(remove) => {
-            quorum.remove_voter(BrokerId(remove.voter_id), DirectoryId(remove.voter_directory_id)).await
+            quorum.members.remove_voter(BrokerId(remove.voter_id), DirectoryId(remove.voter_directory_id)).await
         }
     }
 }

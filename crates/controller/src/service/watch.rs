@@ -28,8 +28,8 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
         let _ = updates.try_send(Err(status));
         return;
     }
-    let feed = quorum.feed().clone();
-    let mut stalled = quorum.watch_stalls();
+    let feed = quorum.node.feed().clone();
+    let mut stalled = quorum.node.watch_stalls();
     drop(quorum);
     let mut version = request.from_version;
     let mut versions = feed.watch_version();
@@ -57,13 +57,13 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
 /// Checks that the watcher's metadata is part of this controller's history. Reports a divergence only after a majority
 /// has confirmed that this controller is the leader. A controller that does not lead may itself be out of date.
 async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<(), Status> {
-    let ancestry = || quorum.feed().image().ancestry_of(position);
-    let mut versions = quorum.feed().watch_version();
+    let ancestry = || quorum.node.feed().image().ancestry_of(position);
+    let mut versions = quorum.node.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
     // Wait for this controller to reach the watcher's position. On a timeout, the checks below decide.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
-    if ancestry() != Ancestry::Contained && !quorum.confirm_leadership().await {
-        return Err(reply::not_active(quorum.state().leader_address.as_deref()));
+    if ancestry() != Ancestry::Contained && !quorum.node.confirm_leadership().await {
+        return Err(reply::not_active(quorum.node.state().leader_address.as_deref()));
     }
     if ancestry() == Ancestry::Contained {
         return Ok(());

@@ -3,9 +3,10 @@ use std::ops::Range;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::MetaStore;
+use crate::raft::env::Instant;
 
 type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
@@ -33,14 +34,18 @@ pub(in crate::raft) struct GroupCommit {
 
 impl GroupCommit {
     pub fn start(store: Arc<dyn MetaStore>) -> io::Result<GroupCommit> {
-        let (sender, receiver) = sync_channel(MAX_QUEUED_FLUSHES);
+        let (mut commit, flusher) = GroupCommit::without_thread(store);
+        let thread = std::thread::Builder::new().name("raft-flush".to_owned()).stack_size(256 << 10);
+        commit.thread = Mutex::new(Some(thread.spawn(move || flusher.run())?));
+        Ok(commit)
+    }
+
+    /// Leaves it to the caller to run the flushes.
+    pub fn without_thread(store: Arc<dyn MetaStore>) -> (GroupCommit, Flusher) {
+        let (sender, queue) = sync_channel(MAX_QUEUED_FLUSHES);
         let times = Arc::<Mutex<FlushTimes>>::default();
-        let noted = Arc::clone(&times);
-        let thread = std::thread::Builder::new()
-            .name("raft-flush".to_owned())
-            .stack_size(256 << 10)
-            .spawn(move || run(&*store, &receiver, &noted))?;
-        Ok(GroupCommit { queue: Mutex::new(Some(sender)), thread: Mutex::new(Some(thread)), times })
+        let flusher = Flusher { store, queue, times: times.clone(), group: Vec::new(), failure: None };
+        (GroupCommit { queue: Mutex::new(Some(sender)), thread: Mutex::new(None), times }, flusher)
     }
 
     /// Calls `completion` when everything written so far is on the disk.
@@ -93,22 +98,45 @@ impl Drop for GroupCommit {
     }
 }
 
-fn run(store: &dyn MetaStore, queue: &Receiver<Completion>, times: &Mutex<FlushTimes>) {
-    let times = || times.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut failure: Option<(io::ErrorKind, String)> = None;
-    while let Ok(first) = queue.recv() {
-        let group: Vec<Completion> = std::iter::once(first).chain(queue.try_iter().take(MAX_QUEUED_FLUSHES)).collect();
-        let began = Instant::now();
-        times().running_since = Some(began);
-        if failure.is_none()
-            && let Err(error) = store.sync()
+/// Performs the flushes of a [`GroupCommit`].
+pub(in crate::raft) struct Flusher {
+    store: Arc<dyn MetaStore>,
+    queue: Receiver<Completion>,
+    times: Arc<Mutex<FlushTimes>>,
+    /// The requests that the current flush covers.
+    group: Vec<Completion>,
+    failure: Option<(io::ErrorKind, String)>,
+}
+
+impl Flusher {
+    fn run(mut self) {
+        while let Ok(first) = self.queue.recv() {
+            self.group.push(first);
+            self.begin();
+            self.finish();
+        }
+    }
+
+    /// Begins a flush for the queued requests. Returns whether there are any.
+    pub fn begin(&mut self) -> bool {
+        self.group.extend(self.queue.try_iter().take(MAX_QUEUED_FLUSHES));
+        let has_requests = !self.group.is_empty();
+        self.times.lock().unwrap_or_else(PoisonError::into_inner).running_since = has_requests.then(Instant::now);
+        has_requests
+    }
+
+    pub fn finish(&mut self) {
+        if self.failure.is_none()
+            && let Err(error) = self.store.sync()
         {
             tracing::error!(%error, "the metadata store could not be flushed; this controller stops");
-            failure = Some((error.kind(), error.to_string()));
+            self.failure = Some((error.kind(), error.to_string()));
         }
-        *times() = FlushTimes { running_since: None, last: Some(began..Instant::now()) };
-        for completion in group {
-            completion(match &failure {
+        let mut times = self.times.lock().unwrap_or_else(PoisonError::into_inner);
+        times.last = times.running_since.take().map(|began| began..Instant::now());
+        drop(times);
+        for completion in self.group.drain(..) {
+            completion(match &self.failure {
                 None => Ok(()),
                 Some((kind, message)) => Err(io::Error::new(*kind, message.clone())),
             });

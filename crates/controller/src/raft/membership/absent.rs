@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use raftsman_types::{BrokerId, CollectMap, WaitLog};
 
+use super::Members;
 use super::wait_reason::name;
-use crate::raft::quorum::description::Description;
-use crate::raft::quorum::{Quorum, QuorumState};
+use crate::raft::node::QuorumState;
+use crate::raft::node::description::Description;
 
-impl Quorum {
+impl Members {
     /// Logs an error while a configured controller belongs to another cluster. Neither cluster is stopped, because only
     /// the operator knows which cluster has the data that matters.
     pub(super) fn detect_other_clusters(&self, responses: &[Description], log: &mut WaitLog, elapsed: Duration) {
-        let Some(own) = self.feed.image().cluster_id else { return };
-        let seeds = self.address_book.seeds();
+        let Some(own) = self.node.feed.image().cluster_id else { return };
+        let seeds = self.node.address_book.seeds();
         let is_foreign = |other: &&Description| other.is_member() && other.cluster_id.as_deref() != Some(&*own);
         let others = responses.iter().filter(|other| seeds.contains(&other.address)).filter(is_foreign);
         *self.in_other_clusters.lock() = others.clone().map(|it| (it.node.node_id, it.address.clone())).collect_map();
@@ -31,7 +32,7 @@ impl Quorum {
 
     /// Logs an error if a controller that `raftsman quorum reform` excluded from this quorum is still running.
     pub(super) fn log_former_members(&self, log: &mut WaitLog, elapsed: Duration) {
-        let named: Vec<String> = self.verification.former_members.lock().iter().map(name).collect();
+        let named: Vec<String> = self.verification.former_members().iter().map(name).collect();
         if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {
             tracing::error!(
                 "former voters of this re-formed quorum are running with their old metadata: {named}. Their release \
@@ -48,16 +49,16 @@ impl Quorum {
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
         let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
         let is_voter = |id| members(id).any(|member| member.is_voter);
-        if state.leads_in_term.is_none() || !is_voter(self.node_id()) {
+        if state.leads_in_term.is_none() || !is_voter(self.node.node_id()) {
             return BTreeMap::new();
         }
         // An initial voter counts as absent only if it is not a member at all. If it is an observer, an operator may
         // have removed it from the voters on purpose.
-        let mut absent = self.address_book.initial_voters().clone();
+        let mut absent = self.node.address_book.initial_voters().clone();
         absent.retain(|id, _| members(*id).next().is_none());
         absent.extend(self.in_other_clusters.lock().clone());
-        absent.extend(self.verification.former_members.lock().iter().map(|it| (it.node.node_id, it.address.clone())));
-        absent.extend(self.address_book.listed());
+        absent.extend(self.verification.former_members().iter().map(|it| (it.node.node_id, it.address.clone())));
+        absent.extend(self.node.address_book.listed());
         absent.retain(|id, _| !is_voter(*id));
         absent
     }

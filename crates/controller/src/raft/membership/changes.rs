@@ -8,14 +8,13 @@ use std::time::Duration;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
 use raftsman_types::{BrokerId, CollectMap};
-use tokio::time::{Instant, sleep, timeout};
 
+use super::Members;
 use super::features::check_joiner;
 use super::node_ids::{listed_by_all, stale_voters, unlisted};
-use super::voter_sets::{awaits_promotion, change_for_learner};
-use crate::raft::network::peers::{Dial, dial};
-use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::ASK_TIMEOUT;
+use crate::raft::env::{Dial, Instant, dial, sleep, timeout};
+use crate::raft::node::description::ASK_TIMEOUT;
+use crate::raft::types::voter_sets::{awaits_promotion, change_for_learner};
 use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -42,14 +41,14 @@ pub(in crate::raft) enum JoinOutcome {
     Rejected(String),
 }
 
-impl Quorum {
+impl Members {
     /// Handles a join request: adds the controller as a learner, or updates its address if it is already a member.
     pub(in crate::raft) async fn admit(&self, raft_id: RaftId, node: QuorumNode) -> JoinOutcome {
-        let metrics = self.metrics().borrow().clone();
+        let metrics = self.node.metrics().borrow().clone();
         let membership = metrics.membership_config.membership();
         if metrics.state != ServerState::Leader {
-            self.address_book.note_reported(membership.get_node(&raft_id), &node);
-            return JoinOutcome::NotLeader(self.leader());
+            self.node.address_book.note_reported(membership.get_node(&raft_id), &node);
+            return JoinOutcome::NotLeader(self.node.leader());
         }
         let change = match membership.get_node(&raft_id) {
             Some(known) if *known == node => return JoinOutcome::Joined,
@@ -79,7 +78,7 @@ impl Quorum {
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
                     // Make space by removing the learners that do not respond. Such learners accumulate, because a
                     // controller stays a learner after it is removed from the voters and stopped.
-                    let responses = self.describe_members(&metrics).await;
+                    let responses = self.node.describe_members(&metrics).await;
                     gone.extend(learners.iter().filter(|id| responses.iter().all(|response| response.raft_id != **id)));
                 }
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
@@ -100,23 +99,23 @@ impl Quorum {
     /// has really moved, or is still running at its `known` address. In the latter case, returns the address at which
     /// the original process responded.
     async fn original_of(&self, raft_id: RaftId, known: &QuorumNode, moved: &QuorumNode) -> Option<String> {
-        if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
+        if raft_id == self.node.identity.raft_id() && moved == self.node.address_book.own() {
             return None;
         }
-        let responses = self.describe(self.all_addresses_of([known])).await;
+        let responses = self.node.describe(self.node.all_addresses_of([known])).await;
         responses.into_iter().find(|it| it.raft_id == raft_id && it.node != *moved).map(|original| original.address)
     }
 
     /// Rejects a joining controller that cannot replay the log or does not respond at its advertised address. Such a
     /// controller would be counted as a member, but could never replicate.
     async fn check_joining_node(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
-        let responses = self.describe(self.all_addresses_of([node])).await;
+        let responses = self.node.describe(self.node.all_addresses_of([node])).await;
         if let Some(joiner) = responses.iter().find(|response| response.raft_id == raft_id) {
-            if !joiner.pristine && joiner.log.reformed_at_ms < self.identity.reformed_at_ms() {
+            if !joiner.pristine && joiner.log.reformed_at_ms < self.node.identity.reformed_at_ms() {
                 let reason = "the quorum was re-formed without this controller: move its __cluster_metadata-0 away";
                 return Some(JoinOutcome::Rejected(reason.to_owned()));
             }
-            return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Rejected);
+            return check_joiner(&self.node.feed.image(), joiner).err().map(JoinOutcome::Rejected);
         }
         let node_id = node.node_id;
         let address = format_address(&node.host, node.port);
@@ -133,17 +132,18 @@ impl Quorum {
     /// Returns an error message if another running controller has the same `node.id` as the joining one. That means
     /// that the joining controller is misconfigured, rather than a member that returns after losing its disk.
     async fn node_id_in_use(&self, membership: &Membership, joiner: &QuorumNode) -> Option<String> {
-        let own = self.address_book.own();
+        let own = self.node.address_book.own();
         if joiner.node_id == own.node_id {
             return Some(format!(
                 "node.id {} is the active controller's own, at {}: give each node a unique node.id, or stop that one",
                 own.node_id,
-                self.address_book.address_of(own)
+                self.node.address_book.address_of(own)
             ));
         }
         let mut addresses: Vec<(RaftId, String, u16)> = Vec::new();
         for (id, node) in membership.nodes().filter(|(_, node)| node.node_id == joiner.node_id) {
-            addresses.extend(self.address_book.addresses_of(node).into_iter().map(|(host, port)| (*id, host, port)));
+            addresses
+                .extend(self.node.address_book.addresses_of(node).into_iter().map(|(host, port)| (*id, host, port)));
         }
         for (id, host, port) in addresses {
             if self.responds_at(id, &host, port).await {
@@ -161,7 +161,7 @@ impl Quorum {
     /// controller may respond late.
     async fn responds_at(&self, id: RaftId, host: &str, port: u16) -> bool {
         for _ in 0..LIVENESS_ATTEMPTS {
-            let found = self.describe([format_address(host, port)]).await;
+            let found = self.node.describe([format_address(host, port)]).await;
             if !found.is_empty() || dial(host, port, ASK_TIMEOUT).await != Dial::Connected {
                 return found.iter().any(|described| described.raft_id == id);
             }
@@ -173,7 +173,7 @@ impl Quorum {
     /// stay as learners. Failures are logged, and the caller retries later.
     pub(super) async fn change(&self, change: ChangeMembers<RaftId, QuorumNode>, retain: bool) -> bool {
         let what = format!("{change:?}");
-        match timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await {
+        match timeout(CHANGE_TIMEOUT, self.node.raft.change_membership(change, retain)).await {
             Ok(Ok(_)) => true,
             Ok(Err(RaftError::APIError(
                 error @ (ClientWriteError::ForwardToLeader(_)
@@ -198,15 +198,15 @@ impl Quorum {
     /// Keeps the membership up to date while this controller is the leader. Promotes learners to voters, replaces
     /// voters that came back with a new Raft id, removes voters that are not in `controller.quorum.voters`, and
     /// completes changes that an earlier leader left unfinished.
-    pub async fn maintain_membership(self: Arc<Quorum>) {
-        let mut metrics = self.metrics();
+    pub async fn maintain_membership(self: Arc<Members>) {
+        let mut metrics = self.node.metrics();
         let mut compared: Option<Instant> = None;
         loop {
             if metrics.wait_for(|m| m.state == ServerState::Leader).await.is_err() {
                 return;
             }
             let now = metrics.borrow().clone();
-            self.contacts.compare_logs(&now);
+            self.node.contacts.compare_logs(&now);
             // Skip this round while an AddRaftVoter or RemoveRaftVoter request holds `changing_voters`.
             if let Ok(_guard) = self.changing_voters.try_lock() {
                 if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await).await {
@@ -237,10 +237,10 @@ impl Quorum {
         let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect_map();
         let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect_map();
         let node_ids: BTreeSet<BrokerId> = voters.values().copied().collect();
-        if node_ids.len() == voters.len() && self.address_book.listed().is_empty() {
+        if node_ids.len() == voters.len() && self.node.address_book.listed().is_empty() {
             return;
         }
-        let responses = self.describe(self.all_addresses_of(nodes.values().copied())).await;
+        let responses = self.node.describe(self.node.all_addresses_of(nodes.values().copied())).await;
         let alive = responses.iter().map(|response| response.raft_id).collect();
         let gone = stale_voters(&voters, &alive);
         let demoted = unlisted(&voters, &responses);
@@ -259,7 +259,7 @@ impl Quorum {
 
     /// Returns the node ids that should be voters according to `controller.quorum.voters`.
     async fn listed_voters(&self, metrics: &Metrics) -> BTreeSet<BrokerId> {
-        let own = self.address_book.listed();
+        let own = self.node.address_book.listed();
         let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
         if own.len() <= 1 {
             // Ignore a `controller.quorum.voters` with at most one entry. Such a value only describes how a single-node
@@ -271,7 +271,7 @@ impl Quorum {
         } else {
             // This leader was removed from the voters, but leads until it stops. Its own `controller.quorum.voters` is
             // outdated, so ask the current voters for their values of that setting.
-            listed_by_all(&voters, &self.describe_members(metrics).await)
+            listed_by_all(&voters, &self.node.describe_members(metrics).await)
         }
     }
 
@@ -295,11 +295,11 @@ impl Quorum {
             return None;
         }
         let others = voters.iter().chain(&learners).filter(|id| **id != metrics.id);
-        let addresses = self.all_addresses_of(others.filter_map(|id| node_of(*id)));
+        let addresses = self.node.all_addresses_of(others.filter_map(|id| node_of(*id)));
         let alive =
-            self.describe(addresses).await.iter().map(|response| response.raft_id).chain([metrics.id]).collect();
+            self.node.describe(addresses).await.iter().map(|response| response.raft_id).chain([metrics.id]).collect();
         // Give up if the membership has changed while the other controllers were queried.
-        let now = self.metrics().borrow().clone();
+        let now = self.node.metrics().borrow().clone();
         if now.membership_config != metrics.membership_config {
             return None;
         }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataImage, NodeLimits, features};
 use raftsman_types::{BrokerId, CollectMap};
 
+use super::Members;
 use crate::decide::Controllers;
-use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::Description;
+use crate::raft::node::description::Description;
 
 /// How many times a controller is asked for its features. Retries are needed, because a cached connection may be stale
 /// and a busy controller may respond late.
@@ -18,19 +18,19 @@ const ATTEMPTS: usize = 3;
 /// `ATTEMPTS`, because the cluster is formed only once, from the answers that have arrived by then.
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
-impl Quorum {
+impl Members {
     /// Asks all members which feature levels they support. A voter that does not respond is reported as `None`. A
     /// learner that does not respond is omitted, because it may be a controller that was removed and stopped for good.
     pub async fn survey_controllers(&self) -> Controllers {
-        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let membership = self.node.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
         let mut reports = voters.map(|node| (node.node_id, None)).collect_map();
-        reports.insert(self.node_id(), Some(features::supported()));
-        let attempts = if self.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
+        reports.insert(self.node.node_id(), Some(features::supported()));
+        let attempts = if self.node.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
         for _ in 0..attempts {
             let silent = membership.nodes().filter(|(_, node)| reports.get(&node.node_id).is_none_or(Option::is_none));
-            let addresses: BTreeSet<String> = silent.map(|(_, node)| self.address_book.address_of(node)).collect();
-            for response in self.describe(addresses).await {
+            let addresses: BTreeSet<String> = silent.map(|(_, node)| self.node.address_book.address_of(node)).collect();
+            for response in self.node.describe(addresses).await {
                 if membership.get_node(&response.raft_id).is_some() {
                     reports.insert(response.node.node_id, Some(response.features));
                 }
@@ -41,21 +41,24 @@ impl Quorum {
 
     /// Returns the limits of this controller, and of the other members that respond.
     pub async fn survey_limits(&self) -> Vec<(BrokerId, NodeLimits)> {
-        let membership = self.metrics().borrow().membership_config.membership().clone();
-        let others = membership.nodes().filter(|(_, node)| node.node_id != self.node_id());
-        let addresses: BTreeSet<String> = others.map(|(_, node)| self.address_book.address_of(node)).collect();
-        let responses = self.describe(addresses).await;
+        let membership = self.node.metrics().borrow().membership_config.membership().clone();
+        let others = membership.nodes().filter(|(_, node)| node.node_id != self.node.node_id());
+        let addresses: BTreeSet<String> = others.map(|(_, node)| self.node.address_book.address_of(node)).collect();
+        let responses = self.node.describe(addresses).await;
         let members = responses.iter().filter(|response| membership.get_node(&response.raft_id).is_some());
-        members.map(|member| (member.node.node_id, member.limits)).chain([(self.node_id(), self.limits)]).collect()
+        members
+            .map(|member| (member.node.node_id, member.limits))
+            .chain([(self.node.node_id(), self.node.limits)])
+            .collect()
     }
 
     /// Watches the metadata, and stops this controller if a feature is finalized at a level that it does not support.
-    pub async fn stop_at_unsupported_level(self: Arc<Quorum>) {
-        let mut versions = self.feed.watch_version();
+    pub async fn stop_at_unsupported_level(self: Arc<Members>) {
+        let mut versions = self.node.feed.watch_version();
         let supported = features::supported();
         loop {
-            if let Err(reason) = features::check_supported(&self.feed.image(), "this controller", &supported) {
-                return self.fail(reason);
+            if let Err(reason) = features::check_supported(&self.node.feed.image(), "this controller", &supported) {
+                return self.node.fail(reason);
             }
             if versions.changed().await.is_err() {
                 return;

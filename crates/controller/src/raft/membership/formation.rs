@@ -14,17 +14,16 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::overload::extend;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, StableSort, Uuid, WaitLog};
-use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
+use super::Members;
 use super::majority::Majority;
 use super::node_ids::find_node_id_conflict;
 use super::wait_reason::WaitReason;
-use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::{ASK_TIMEOUT, Description};
+use crate::raft::env::{Instant, extend, random, sleep, timeout};
+use crate::raft::node::description::{ASK_TIMEOUT, Description};
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::convert::member_to_pb;
 use crate::raft::types::{QuorumNode, RaftId};
@@ -91,10 +90,10 @@ impl LastingError {
     }
 }
 
-impl Quorum {
+impl Members {
     /// Joins or forms a cluster, and afterwards keeps this controller's membership and address up to date. `configured`
     /// is the cluster id in `meta.properties`. If it is set, this controller does not join a cluster with another id.
-    pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
+    pub async fn become_member(self: Arc<Members>, configured: Option<String>) {
         let mut search = Search::new();
         let membership = async {
             while !self.attempt(configured.as_deref(), &mut search).await? {
@@ -103,17 +102,17 @@ impl Quorum {
             self.stay_member().await
         };
         if let Err(reason) = membership.await {
-            self.fail(reason);
+            self.node.fail(reason);
         }
     }
 
     /// Makes one attempt to join or form a cluster. Returns whether this controller is a member now.
     async fn attempt(&self, configured: Option<&str>, search: &mut Search) -> Result<bool, String> {
-        let own_id = self.identity.raft_id();
-        let seeds = self.describe_seeds().await;
+        let own_id = self.node.identity.raft_id();
+        let seeds = self.node.describe_seeds().await;
         let wrong = find_node_id_conflict(
-            (own_id, self.address_book.own().node_id),
-            self.address_book.initial_voters(),
+            (own_id, self.node.address_book.own().node_id),
+            self.node.address_book.initial_voters(),
             &seeds,
         );
         search.contradicted.check(wrong.clone())?;
@@ -121,9 +120,9 @@ impl Quorum {
             search.log_wait(wrong);
             return Ok(false);
         }
-        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let membership = self.node.metrics().borrow().membership_config.membership().clone();
         let own_entry = membership.get_node(&own_id).cloned();
-        if own_entry.as_ref() == Some(self.address_book.own()) {
+        if own_entry.as_ref() == Some(self.node.address_book.own()) {
             return Ok(true);
         }
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
@@ -136,16 +135,16 @@ impl Quorum {
         } else if own_entry.is_some() {
             // This controller is a member whose address has changed, and no other member responds. If it is the leader,
             // for example as the only voter, it records the new address itself. The next attempt checks the result.
-            if self.state().leads_in_term.is_some() {
-                self.admit(own_id, self.address_book.own().clone()).await;
+            if self.node.state().leads_in_term.is_some() {
+                self.admit(own_id, self.node.address_book.own().clone()).await;
             }
             return Ok(false);
-        } else if self.is_pristine().map_err(|e| e.to_string())? {
-            let alone = is_itself && self.address_book.has_one_bootstrap_server();
-            if alone || self.address_book.initial_voters().len() == 1 {
+        } else if self.node.is_pristine().map_err(|e| e.to_string())? {
+            let alone = is_itself && self.node.address_book.has_one_bootstrap_server();
+            if alone || self.node.address_book.initial_voters().len() == 1 {
                 self.check_never_joined()?;
             }
-            if self.address_book.earlier_life().is_none() && (alone || self.may_form(&others, search)) {
+            if self.node.address_book.earlier_life().is_none() && (alone || self.may_form(&others, search)) {
                 self.form(&others, configured, search).await?;
             }
         }
@@ -156,32 +155,32 @@ impl Quorum {
     /// Fails if this node was in a cluster before. Its metadata log is now empty, so a newly formed cluster would have
     /// no topics, and brokers would delete their replicas of the old cluster's topics.
     fn check_never_joined(&self) -> Result<(), String> {
-        let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
+        let Some(evidence) = self.node.address_book.earlier_life() else { return Ok(()) };
         Err(format!(
             "the metadata log of this node is empty ({}), but the node was in a cluster before: {evidence}. Check that \
              all disks are mounted, and that metadata.log.dir, or else the first of log.dirs, is the same directory as \
              before. If the metadata log is lost, restore it from a backup",
-            self.address_book.metadata_dir().display()
+            self.node.address_book.metadata_dir().display()
         ))
     }
 
     fn wait_reason(&self, others: &[Description], search: &Search) -> Option<String> {
-        let binding = self.identity.binding();
+        let binding = self.node.identity.binding();
         let wait_reason = WaitReason {
-            own: self.address_book.own().node_id,
-            listed: self.address_book.initial_voters().clone(),
-            source: if self.address_book.listed().is_empty() {
+            own: self.node.address_book.own().node_id,
+            listed: self.node.address_book.initial_voters().clone(),
+            source: if self.node.address_book.listed().is_empty() {
                 "--initial-controllers"
             } else {
                 "controller.quorum.voters"
             },
-            bootstrap: self.address_book.bootstrap(),
+            bootstrap: self.node.address_book.bootstrap(),
             others,
             promised: binding
                 .as_ref()
                 .filter(|_| search.started.elapsed() >= ADVISE_AFTER)
                 .and_then(|b| Some((&*b.cluster_id, b.promised_to?))),
-            lost_log: self.address_book.earlier_life(),
+            lost_log: self.node.address_book.earlier_life(),
             not_joined: search.not_joined.as_deref(),
         };
         wait_reason.sentence()
@@ -191,21 +190,21 @@ impl Quorum {
     /// empty logs, this controller must have the lowest ID among them, and the remaining voters must have had time to
     /// start.
     fn may_form(&self, others: &[Description], search: &mut Search) -> bool {
-        let own = self.address_book.own().node_id;
+        let own = self.node.address_book.own().node_id;
         let candidates: Vec<BrokerId> = others
             .iter()
             .filter(|other| self.may_form_with(other))
             .map(|other| other.node.node_id)
-            .chain(self.address_book.initial_voters().contains_key(&own).then_some(own))
+            .chain(self.node.address_book.initial_voters().contains_key(&own).then_some(own))
             .collect();
-        search.majority.may_form(own, &candidates, self.address_book.initial_voters().len(), Instant::now())
+        search.majority.may_form(own, &candidates, self.node.address_book.initial_voters().len(), Instant::now())
     }
 
     /// Whether this controller may form a cluster with `other`. Both must have the same voter list, because majorities
     /// of different lists may not overlap. `other` must also respond at the address listed for its `node.id`; otherwise
     /// that id is misconfigured.
     fn may_form_with(&self, other: &Description) -> bool {
-        let own = self.address_book.initial_voters();
+        let own = self.node.address_book.initial_voters();
         let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
         other.pristine && !other.lost_log && is_at_listed_address && own.keys().eq(&other.listed)
     }
@@ -213,15 +212,15 @@ impl Quorum {
     /// Asks the other controllers to promise that they will form a cluster only with this controller. If a majority
     /// promises, initializes the cluster with those controllers.
     async fn form(&self, others: &[Description], configured: Option<&str>, search: &mut Search) -> Result<(), String> {
-        let own_id = self.identity.raft_id();
-        let own = self.address_book.own().clone();
-        let own_promise = self.identity.binding().filter(|binding| binding.promised_to == Some(own_id));
+        let own_id = self.node.identity.raft_id();
+        let own = self.node.address_book.own().clone();
+        let own_promise = self.node.identity.binding().filter(|binding| binding.promised_to == Some(own_id));
         let cluster_id = match own_promise {
             Some(binding) => binding.cluster_id,
             None => search
                 .drawn_cluster_id
                 .get_or_insert_with(|| {
-                    configured.map_or_else(|| Uuid::from_random(rand::random()).to_string().into(), Arc::from)
+                    configured.map_or_else(|| Uuid::from_random(random()).to_string().into(), Arc::from)
                 })
                 .clone(),
         };
@@ -231,12 +230,13 @@ impl Quorum {
                 members.insert(other.raft_id, other.node.clone());
             }
         }
-        if (members.len() + 1) * 2 <= self.address_book.initial_voters().len() {
+        if (members.len() + 1) * 2 <= self.node.address_book.initial_voters().len() {
             return Ok(());
         }
         let promise = Binding { cluster_id: cluster_id.clone(), promised_to: Some(own_id) };
         let wanted = promise.clone();
         let bound = self
+            .node
             .identity
             .rebind(move |now| match now {
                 None => Some(wanted),
@@ -249,8 +249,8 @@ impl Quorum {
         }
         members.insert(own_id, own);
         let count = members.len();
-        match self.raft.initialize(members).await {
-            Ok(()) if count < self.address_book.initial_voters().len() => tracing::warn!(
+        match self.node.raft.initialize(members).await {
+            Ok(()) if count < self.node.address_book.initial_voters().len() => tracing::warn!(
                 %cluster_id,
                 voters = count,
                 "formed a cluster without some of the listed controllers. The cluster is new and empty: if an absent \
@@ -263,10 +263,10 @@ impl Quorum {
     }
 
     async fn ask_promise(&self, other: &Description, cluster_id: &str, own: &QuorumNode) -> bool {
-        let Ok(mut client) = self.peers.client(&other.address) else { return false };
+        let Ok(mut client) = self.node.peers.client(&other.address) else { return false };
         let request = pb::PromiseRequest {
             cluster_id: cluster_id.to_owned(),
-            candidate: Some(member_to_pb(self.identity.raft_id(), own)),
+            candidate: Some(member_to_pb(self.node.identity.raft_id(), own)),
             to: other.raft_id,
         };
         match timeout(extend(ASK_TIMEOUT), client.promise(request)).await {
@@ -279,13 +279,13 @@ impl Quorum {
     /// promise is granted. After promising one candidate, this controller rejects all others. The same candidate may
     /// get a new promise, because asking again proves that it has abandoned its earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
-        if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
+        if !self.node.is_pristine()? || self.node.address_book.earlier_life().is_some() {
             return Ok(false);
         }
         let wanted = Binding { cluster_id: cluster_id.into(), promised_to: Some(candidate) };
-        let own_id = self.identity.raft_id();
+        let own_id = self.node.identity.raft_id();
         let promise = wanted.clone();
-        let bound = self.identity.rebind(move |now| match now {
+        let bound = self.node.identity.rebind(move |now| match now {
             None => Some(promise),
             Some(now) if now.promised_to == Some(candidate) && candidate != own_id => Some(promise),
             Some(_) => None,
@@ -316,9 +316,10 @@ impl Quorum {
             // has joined `member`'s cluster, it never formed its own, so the promise no longer applies.
             others.iter().any(|o| o.raft_id == promised_to && o.cluster_id.as_deref() == Some(&cluster_id))
         };
-        let own_id = self.identity.raft_id();
-        let pristine = self.is_pristine().map_err(|e| e.to_string())?;
+        let own_id = self.node.identity.raft_id();
+        let pristine = self.node.is_pristine().map_err(|e| e.to_string())?;
         let bound = self
+            .node
             .identity
             .rebind(|now| match now {
                 None => Some(joined),
@@ -355,13 +356,13 @@ impl Quorum {
     ) -> Result<(), String> {
         // If `member` knows no leader, as during an election, send the request to `member` itself. The caller retries.
         let address = match &member.leader {
-            Some((id, leader)) => self.locate(*id, leader).await,
+            Some((id, leader)) => self.node.locate(*id, leader).await,
             None => member.address.clone(),
         };
-        let Ok(mut client) = self.peers.client(&address) else { return Ok(()) };
+        let Ok(mut client) = self.node.peers.client(&address) else { return Ok(()) };
         let request = pb::JoinRequest {
             cluster_id: cluster_id.to_owned(),
-            member: Some(member_to_pb(self.identity.raft_id(), self.address_book.own())),
+            member: Some(member_to_pb(self.node.identity.raft_id(), self.node.address_book.own())),
             wants_vote: false,
         };
         let response = timeout(extend(JOIN_TIMEOUT), client.join(request)).await;

@@ -13,16 +13,16 @@ use super::features::check_joiner;
 use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use crate::controller::{Controller, ControllerHandle};
 use crate::decide::ClusterSettings;
+use crate::raft::node::description::Description;
+use crate::raft::node::log_report::LogReport;
 use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::Description;
-use crate::raft::quorum::log_report::LogReport;
 use crate::raft::storage::Storage;
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::{QuorumNode, RaftId};
 
 const DIRECTORY: DirectoryId = DirectoryId(Uuid([5; 16]));
 
-fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
+pub(in crate::raft) fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
     let voter = |(port, id): (&u16, i32)| Voter { node_id: BrokerId(id), host: "127.0.0.1".into(), port: *port };
     ControllerConfig {
         node_id: BrokerId(id),
@@ -56,7 +56,7 @@ async fn quorum(home: &Path) -> Arc<Quorum> {
     started(&config(2, &[1, 2, 3], home)).await
 }
 
-/// Raft's requests can outlive `Quorum::stop`, and keep the store locked. They end with their runtime, as in a controller.
+/// Raft's requests can outlive `RaftNode::stop`, and keep the store locked. They end with their runtime, as in a controller.
 fn in_own_runtime(work: impl Future<Output = ()>) {
     Runtime::new().unwrap().block_on(work);
 }
@@ -66,20 +66,20 @@ fn a_promise_binds_to_one_candidate_across_restarts() {
     let home = tempfile::tempdir().unwrap();
     in_own_runtime(async {
         let quorum = quorum(home.path()).await;
-        assert!(quorum.promise("first", 11).await.unwrap());
-        assert!(!quorum.promise("second", 22).await.unwrap(), "another candidate comes too late");
+        assert!(quorum.members.promise("first", 11).await.unwrap());
+        assert!(!quorum.members.promise("second", 22).await.unwrap(), "another candidate comes too late");
         assert!(
-            quorum.promise("third", 11).await.unwrap(),
+            quorum.members.promise("third", 11).await.unwrap(),
             "the candidate starts over: its first attempt formed nothing"
         );
-        quorum.stop().await;
+        quorum.node.stop().await;
     });
     in_own_runtime(async {
         let quorum = quorum(home.path()).await;
-        let binding = quorum.identity().binding().unwrap();
+        let binding = quorum.node.identity().binding().unwrap();
         assert_eq!((&*binding.cluster_id, binding.promised_to), ("third", Some(11)));
-        assert!(!quorum.promise("second", 22).await.unwrap());
-        assert!(quorum.promise("third", 11).await.unwrap(), "asked again it says the same");
+        assert!(!quorum.members.promise("second", 22).await.unwrap());
+        assert!(quorum.members.promise("third", 11).await.unwrap(), "asked again it says the same");
     });
 }
 
@@ -87,16 +87,17 @@ fn a_promise_binds_to_one_candidate_across_restarts() {
 async fn a_candidate_keeps_its_own_promise_and_a_member_promises_nothing() {
     let home = tempfile::tempdir().unwrap();
     let quorum = quorum(home.path()).await;
-    let own_id = quorum.identity().raft_id();
-    assert!(quorum.promise("own", own_id).await.unwrap());
-    assert!(!quorum.promise("changed", own_id).await.unwrap(), "it may have initialized under the first id");
-    assert!(!quorum.promise("other", 11).await.unwrap());
+    let own_id = quorum.node.identity().raft_id();
+    assert!(quorum.members.promise("own", own_id).await.unwrap());
+    assert!(!quorum.members.promise("changed", own_id).await.unwrap(), "it may have initialized under the first id");
+    assert!(!quorum.members.promise("other", 11).await.unwrap());
     quorum
+        .node
         .raft
-        .initialize(std::collections::BTreeMap::from([(own_id, quorum.address_book.own().clone())]))
+        .initialize(std::collections::BTreeMap::from([(own_id, quorum.node.address_book.own().clone())]))
         .await
         .unwrap();
-    assert!(!quorum.promise("own", own_id).await.unwrap(), "it is pristine no longer");
+    assert!(!quorum.members.promise("own", own_id).await.unwrap(), "it is pristine no longer");
 }
 
 fn members_node(members: &BTreeMap<RaftId, QuorumNode>, id: i32) -> QuorumNode {
@@ -117,17 +118,17 @@ fn a_voter_that_a_corrected_id_left_behind_is_removed() {
         let mut forming = None;
         for config in configs.iter().rev() {
             let quorum = started(config).await;
-            members.insert(quorum.identity().raft_id(), quorum.address_book.own().clone());
+            members.insert(quorum.node.identity().raft_id(), quorum.node.address_book.own().clone());
             let bound = Binding { cluster_id: "c".into(), promised_to: None };
-            quorum.identity().rebind(|_| Some(bound)).await.unwrap();
+            quorum.node.identity().rebind(|_| Some(bound)).await.unwrap();
             if let Some(quorum) = forming.replace(quorum) {
-                quorum.stop().await;
+                quorum.node.stop().await;
             }
         }
         members.insert(STALE, QuorumNode { directory_id: DirectoryId(Uuid([9; 16])), ..members_node(&members, 2) });
         let first = forming.unwrap();
-        first.raft.initialize(members).await.unwrap();
-        first.stop().await;
+        first.node.raft.initialize(members).await.unwrap();
+        first.node.stop().await;
     });
 
     let running: Vec<ControllerHandle> = configs
@@ -151,9 +152,9 @@ async fn a_controller_stops_at_a_finalized_level_that_it_does_not_support() {
     let quorum = quorum(home.path()).await;
     let mut image = MetadataImage::default();
     image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 99);
-    quorum.feed().replace(image);
-    quorum.clone().stop_at_unsupported_level().await;
-    let failure = quorum.watch_failure().borrow().clone().unwrap();
+    quorum.node.feed().replace(image);
+    quorum.members.clone().stop_at_unsupported_level().await;
+    let failure = quorum.node.watch_failure().borrow().clone().unwrap();
     assert!(failure.contains("does not support raftsman.metadata.version=99"), "{failure}");
 }
 

@@ -4,30 +4,28 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::overload::extend;
-use raftsman_net::tick::sleep_until_tick;
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::{CollectMap, WaitLog};
-use tokio::time::{Instant, sleep};
 
+use super::Members;
 use super::wait_reason::ids;
-use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::Description;
-use crate::raft::quorum::participation::Participation;
+use crate::raft::env::{Instant, extend, sleep, sleep_until_tick};
+use crate::raft::node::description::Description;
 use crate::raft::types::{Membership, QuorumNode, RaftId, format_address};
+use crate::raft::verification::participation::Participation;
 
 /// How long the quorum must be leaderless before that is logged. A normal election finishes sooner.
 const LOG_AFTER: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
-impl Quorum {
+impl Members {
     /// Logs which voters are missing while the quorum has no leader, without repeating the same message. Also logs when
-    /// this controller becomes or stops being a voter, and tracks the recovery from an outage.
-    pub async fn log_while_leaderless(self: Arc<Quorum>) {
+    /// this controller becomes or stops being a voter.
+    pub async fn log_while_leaderless(self: Arc<Members>) {
         let mut wait_log = WaitLog::once(LOG_AFTER);
         let started = Instant::now();
-        let mut metrics = self.metrics();
+        let mut metrics = self.node.metrics();
         let mut has_compared = false;
         let mut votes = false;
         loop {
@@ -37,7 +35,8 @@ impl Quorum {
             let voters = voters_of(membership);
             // Log when this controller becomes a voter or an observer. Wait until the membership change is complete,
             // because the old voter set still applies until then.
-            let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
+            let is_voting =
+                voters.contains_key(&self.node.identity.raft_id()) && self.verification.why_not_voting().is_none();
             if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
                 let change = match votes {
                     true => "quorum role is voter: this controller votes in controller elections",
@@ -45,8 +44,7 @@ impl Quorum {
                 };
                 tracing::info!(controllers = voters.len(), "{change}");
             }
-            self.track_recovery();
-            if self.state().leader.is_some() {
+            if self.node.state().leader.is_some() {
                 wait_log.reset();
                 if !has_compared && !voters.is_empty() {
                     has_compared = true;
@@ -61,21 +59,22 @@ impl Quorum {
                     }
                 };
                 tokio::select! {
+                    biased;
                     changed = changed => if changed.is_err() { return },
                     () = sleep_until_tick(IDLE_INTERVAL) => {}
                 }
                 continue;
             }
             if !voters.is_empty() {
-                let addresses = self.all_addresses_of(voters.values());
+                let addresses = self.node.all_addresses_of(voters.values());
                 // Errors are ignored here, because `verify` reports an unreadable store.
-                let found = self.describe_and_compare(addresses).await.unwrap_or_default();
+                let found = self.verification.describe_and_compare(addresses).await.unwrap_or_default();
                 let reason = sentence(
-                    self.identity.raft_id(),
-                    self.participation(),
+                    self.node.identity.raft_id(),
+                    self.verification.participation(),
                     membership,
                     &found,
-                    self.address_book.reform_command(),
+                    self.node.address_book.reform_command(),
                 );
                 if let Some(reason) = wait_log.due(reason, started.elapsed()) {
                     tracing::warn!("{reason}");
@@ -88,12 +87,12 @@ impl Quorum {
     /// Warns if `controller.quorum.voters` differs between controllers. A difference does not harm a formed cluster,
     /// but is probably a mistake.
     async fn compare_lists(&self) {
-        let own = self.address_book.listed();
-        for other in self.describe_seeds().await {
+        let own = self.node.address_book.listed();
+        for other in self.node.describe_seeds().await {
             if !own.is_empty() && !other.listed.is_empty() && !own.keys().eq(&other.listed) {
                 tracing::warn!(
                     "controller.quorum.voters differs: this node {} lists {}, node {} at {} lists {}; give all controllers the same list",
-                    self.node_id(),
+                    self.node.node_id(),
                     ids(own.keys()),
                     other.node.node_id,
                     other.address,
@@ -157,8 +156,8 @@ fn sentence(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::raft::membership::voter_sets::tests::{membership, node};
-    use crate::raft::quorum::log_report::LogReport;
+    use crate::raft::node::log_report::LogReport;
+    use crate::raft::types::voter_sets::tests::{membership, node};
 
     #[test]
     fn missing_voters_are_told_apart_from_empty_ones() {

@@ -1,7 +1,8 @@
 use std::time::Duration;
 
 use raftsman_types::BrokerId;
-use tokio::time::Instant;
+
+use crate::raft::env::Instant;
 
 /// How long cluster formation waits for the remaining voters once a majority is present, so that nodes that start
 /// together all become initial voters.

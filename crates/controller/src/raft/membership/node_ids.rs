@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
 
-use crate::raft::quorum::description::Description;
+use crate::raft::node::description::Description;
 use crate::raft::types::RaftId;
 
 /// Returns an error message if the responses prove that this controller's `node.id` is wrong.
@@ -78,7 +78,7 @@ mod tests {
     use raftsman_types::DirectoryId;
 
     use super::*;
-    use crate::raft::quorum::log_report::LogReport;
+    use crate::raft::node::log_report::LogReport;
     use crate::raft::types::QuorumNode;
 
     fn listed(ids: &[i32]) -> BTreeMap<BrokerId, String> {

@@ -10,7 +10,7 @@ use raftsman_types::{BrokerId, WallTime};
 use crate::config::ControllerConfig;
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::peers::Peers;
-use crate::raft::quorum::description::Description;
+use crate::raft::node::description::Description;
 use crate::raft::storage::stopped::{LastState, StoppedController};
 use crate::raft::types::format_address;
 

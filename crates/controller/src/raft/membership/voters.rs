@@ -12,11 +12,11 @@ use openraft::ChangeMembers;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 use tokio::sync::MutexGuard;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use super::Members;
 use crate::decide::RequestError;
-use crate::raft::quorum::Quorum;
-use crate::raft::quorum::description::Description;
+use crate::raft::env::{Instant, sleep, timeout, timeout_at};
+use crate::raft::node::description::Description;
 use crate::raft::types::convert::member_to_pb;
 use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};
 
@@ -50,7 +50,7 @@ fn names(membership: &Membership) -> String {
     voters.map(name).collect::<Vec<_>>().join(", ")
 }
 
-impl Quorum {
+impl Members {
     /// Promotes a learner to a voter once the learner has caught up with the metadata log.
     ///
     /// # Errors
@@ -65,8 +65,8 @@ impl Quorum {
         let deadline = Instant::now() + limit;
         let _guard = self.lock_voters(deadline).await?;
         let added = loop {
-            let metrics = self.metrics().borrow().clone();
-            let responses = self.describe_members(&metrics).await;
+            let metrics = self.node.metrics().borrow().clone();
+            let responses = self.node.describe_members(&metrics).await;
             self.check_unlisted(&responses)?;
             match self.candidate(node_id, directory_id, &metrics, &responses)? {
                 Candidate::Ready(id) => break id,
@@ -76,7 +76,7 @@ impl Quorum {
                 Candidate::NotYet(_) => sleep(CHECK_INTERVAL).await,
             }
         };
-        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let membership = self.node.metrics().borrow().membership_config.membership().clone();
         self.replace_voters(membership.voter_ids().chain([added]).collect()).await?;
         tracing::info!("controller {node_id} is now a voter");
         Ok(())
@@ -124,11 +124,11 @@ impl Quorum {
     /// Demotes a voter to a learner. The learner keeps replicating the metadata until it is stopped.
     ///
     /// # Errors
-    /// As for [`add_voter`](Quorum::add_voter).
+    /// As for [`add_voter`](Members::add_voter).
     pub async fn remove_voter(&self, node_id: BrokerId, directory_id: DirectoryId) -> Result<(), RequestError> {
         let _guard = self.lock_voters(Instant::now() + LOCK_TIMEOUT).await?;
-        let metrics = self.metrics().borrow().clone();
-        let responses = self.describe_members(&metrics).await;
+        let metrics = self.node.metrics().borrow().clone();
+        let responses = self.node.describe_members(&metrics).await;
         self.check_unlisted(&responses)?;
         let membership = metrics.membership_config.membership();
         // A zero directory id in the request matches any directory. Clients are shown no directory id for a voter from
@@ -179,7 +179,7 @@ impl Quorum {
     /// list that names only the controller itself is exempt, because it just configures a single-node cluster that
     /// others may join.
     fn check_unlisted(&self, responses: &[Description]) -> Result<(), RequestError> {
-        let own = (self.address_book.own().node_id, self.address_book.listed().into_keys().collect());
+        let own = (self.node.address_book.own().node_id, self.node.address_book.listed().into_keys().collect());
         let mut lists = responses.iter().map(|response| (response.node.node_id, response.listed.clone())).chain([own]);
         let Some((node_id, _)) = lists.find(|(node_id, list)| list.iter().any(|listed| listed != node_id)) else {
             return Ok(());
@@ -200,12 +200,12 @@ impl Quorum {
         // Retry, because Raft rejects the change while another one, such as an address update, is uncommitted.
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         while !self.change(ChangeMembers::ReplaceAllVoters(voters.clone()), true).await
-            && !is_made(&self.metrics().borrow())
+            && !is_made(&self.node.metrics().borrow())
             && Instant::now() < deadline
         {
-            tokio::time::sleep(CONFIRM_TIMEOUT / 10).await;
+            sleep(CONFIRM_TIMEOUT / 10).await;
         }
-        match timeout(CONFIRM_TIMEOUT, self.metrics().wait_for(is_made)).await {
+        match timeout(CONFIRM_TIMEOUT, self.node.metrics().wait_for(is_made)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) | Err(_) => {
                 let message =
@@ -218,23 +218,23 @@ impl Quorum {
     /// Repeatedly asks the leader to make this controller a voter, until that succeeds
     /// (`controller.quorum.auto.join.enable`, KIP-1186). If the voter is removed later, it asks again only after a
     /// restart.
-    pub async fn auto_join_as_voter(self: Arc<Quorum>) {
-        let own_id = self.identity.raft_id();
+    pub async fn auto_join_as_voter(self: Arc<Members>) {
+        let own_id = self.node.identity.raft_id();
         let mut last_rejection = String::new();
         loop {
             sleep(ASK_EVERY).await;
-            let membership = self.metrics().borrow().membership_config.membership().clone();
-            if membership.voter_ids().any(|id| id == own_id) || !self.address_book.listed().is_empty() {
+            let membership = self.node.metrics().borrow().membership_config.membership().clone();
+            if membership.voter_ids().any(|id| id == own_id) || !self.node.address_book.listed().is_empty() {
                 return;
             }
-            let Some(leader) = self.state().leader_address else { continue };
-            let Some(binding) = self.identity.binding().filter(|_| membership.get_node(&own_id).is_some()) else {
+            let Some(leader) = self.node.state().leader_address else { continue };
+            let Some(binding) = self.node.identity.binding().filter(|_| membership.get_node(&own_id).is_some()) else {
                 continue;
             };
-            let Ok(mut client) = self.peers.client(&leader) else { continue };
+            let Ok(mut client) = self.node.peers.client(&leader) else { continue };
             let request = pb::JoinRequest {
                 cluster_id: binding.cluster_id.to_string(),
-                member: Some(member_to_pb(own_id, self.address_book.own())),
+                member: Some(member_to_pb(own_id, self.node.address_book.own())),
                 wants_vote: true,
             };
             match timeout(JOIN_TIMEOUT, client.join(request)).await {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use raftsman_types::BrokerId;
 
-use crate::raft::quorum::description::Description;
+use crate::raft::node::description::Description;
 use crate::raft::types::RaftId;
 
 /// The facts from which a controller that has no cluster yet builds its "waiting for" log message.
@@ -141,7 +141,7 @@ mod tests {
     use raftsman_types::DirectoryId;
 
     use super::*;
-    use crate::raft::quorum::log_report::LogReport;
+    use crate::raft::node::log_report::LogReport;
     use crate::raft::types::QuorumNode;
 
     fn address(id: i32) -> String {

@@ -21,9 +21,9 @@ use openraft::raft::{
 use prost::Message;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_client::RaftClient;
-use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
+use crate::raft::env::{Channel, random, timeout};
 use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
@@ -96,7 +96,7 @@ impl Network {
     {
         let address = self.shared.address_book.address_of(&self.node);
         let sending = async { send(peers.client(&address)?).await };
-        let response = tokio::time::timeout(REQUEST_TIMEOUT, sending).await;
+        let response = timeout(REQUEST_TIMEOUT, sending).await;
         let response = response.unwrap_or_else(|_| Err(Status::deadline_exceeded("the controller does not respond")));
         if response.as_ref().is_err_and(|status| status.code() != Code::Cancelled) {
             peers.disconnect(&address);
@@ -127,7 +127,7 @@ impl Network {
     /// Sends a snapshot in chunks, and returns the member's vote. If that is `vote`, the snapshot is installed.
     async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<Vote, Unreachable<TypeConfig>> {
         // The receiver reads the metadata version from the snapshot data.
-        let meta = pb::SnapshotMeta { id: rand::random::<u64>().to_string(), ..snapshot_meta_to_pb(&snapshot.meta, 0) };
+        let meta = pb::SnapshotMeta { id: random::<u64>().to_string(), ..snapshot_meta_to_pb(&snapshot.meta, 0) };
         let bytes = snapshot.snapshot;
         for offset in (0..bytes.len()).step_by(SNAPSHOT_CHUNK_BYTES) {
             let end = bytes.len().min(offset + SNAPSHOT_CHUNK_BYTES);
@@ -232,6 +232,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         _: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::select! {
+            biased;
             sent = self.send_snapshot(vote, snapshot) => Ok(SnapshotResponse::new(sent?)),
             closed = cancel => Err(closed.into()),
         }

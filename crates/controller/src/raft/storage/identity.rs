@@ -13,6 +13,7 @@ use raftsman_rpc::{id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, DirectoryId};
 use tokio::sync::watch;
 
+use crate::raft::env::random;
 use crate::raft::kv::{GroupCommit, MetaStore, Write, seal, unseal};
 use crate::raft::types::RaftId;
 
@@ -73,7 +74,7 @@ pub(super) fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io
 /// Generates a new Raft id. The upper 32 bits are the `node.id`, so that Raft ids sort in the order of node ids. The
 /// lower 32 bits are random, which is enough to avoid collisions because a node rarely needs a new id.
 pub(super) fn generate_raft_id(node_id: BrokerId) -> RaftId {
-    (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
+    (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(random::<u32>())
 }
 
 pub(super) fn put_member(raft_id: RaftId, node_id: BrokerId, directory_id: DirectoryId) -> Write {

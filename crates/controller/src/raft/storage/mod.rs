@@ -137,6 +137,19 @@ impl Storage {
         let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join(STORE)).map_err(unusable)?);
         check_values(&*store).map_err(unusable)?;
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
+        Storage::on_store(store, commit, path, node_id, directory_id, cluster_id)
+    }
+
+    /// Like `open`, for a store that is already open.
+    pub(super) fn on_store(
+        store: Arc<dyn MetaStore>,
+        commit: Arc<GroupCommit>,
+        path: &Path,
+        node_id: BrokerId,
+        directory_id: DirectoryId,
+        cluster_id: Option<&str>,
+    ) -> Result<Storage, OpenError> {
+        let unusable = |reason| OpenError::of(path, reason);
         let identity =
             Identity::open(store.clone(), commit.clone(), node_id, directory_id, cluster_id).map_err(|reason| {
                 match reason {

@@ -12,6 +12,7 @@ use raftsman_rpc::metadata::Batch;
 use super::feed::MetadataFeed;
 use super::shortage::shortage;
 use super::snapshot_file::{self, SnapshotDirectory};
+use crate::raft::env::{off_thread, sleep};
 use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// The pause before a snapshot that could not be written or read is tried again.
@@ -213,7 +214,7 @@ where
                 if !std::mem::replace(&mut has_failed, true) {
                     tracing::warn!("cannot {what} of the metadata, retrying: {error}");
                 }
-                tokio::time::sleep(RETRY).await;
+                sleep(RETRY).await;
             }
             done => {
                 if has_failed && done.is_ok() {
@@ -223,9 +224,4 @@ where
             }
         }
     }
-}
-
-/// Runs a long computation or I/O on a blocking thread, so that it does not delay Raft's heartbeats.
-async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|e| Err(io::Error::other(e)))
 }

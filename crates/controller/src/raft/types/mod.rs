@@ -1,9 +1,10 @@
 //! The type configuration for openraft. `convert` has the protobuf conversions, `pace` has openraft's clock, and
-//! `runtime` connects that clock to tokio.
+//! `runtime` connects that clock to `env`. `voter_sets` has the rules for sets of voters.
 
 pub(super) mod convert;
 pub(super) mod pace;
 mod runtime;
+pub(super) mod voter_sets;
 
 use std::fmt;
 

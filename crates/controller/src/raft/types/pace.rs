@@ -3,30 +3,27 @@
 //! openraft's timeouts are fixed at startup, and a leader accepts proposals only while a majority has acknowledged a
 //! request that is younger than its lease. Controllers whose round-trip time exceeds the lease could therefore never
 //! commit anything. To avoid that, openraft's clock is slowed down by a factor, called the pace. At pace 3, 100 ms on
-//! openraft's clock take 300 ms. `quorum::timeouts` computes the pace.
+//! openraft's clock take 300 ms. `node::timeouts` computes the pace.
 //!
 //! The pace is thread-local, which works because Raft runs on a thread of its own.
 
 use std::cell::Cell;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use crate::raft::env::uptime;
 
-/// The instant from which the clock is measured. A [`PacedInstant`] stores the time since `ORIGIN`, plus the constant
-/// `BEFORE_ORIGIN`. The constant lets a duration be subtracted from an early instant without underflow.
-static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+/// A [`PacedInstant`] stores the uptime plus this constant, so that a duration can be subtracted from an early instant.
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
 
 thread_local! {
-    static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false }) };
+    static CLOCK: Cell<Clock> = const { Cell::new(Clock::NEW) };
 }
 
 /// A clock that runs `pace` times slower than real time. At its last adjustment, this clock showed `paced` and the real
-/// time was `real`. Both are measured from `ORIGIN`.
+/// time was `real`. Both are uptimes.
 #[derive(Debug, Clone, Copy)]
-struct Clock {
+pub(in crate::raft) struct Clock {
     pace: f64,
     paced: Duration,
     real: Duration,
@@ -34,6 +31,14 @@ struct Clock {
 }
 
 impl Clock {
+    pub const NEW: Clock = Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false };
+
+    /// Makes this the thread's clock, and returns the previous one. The simulation runs several nodes on one thread.
+    #[cfg(test)]
+    pub fn install(self) -> Clock {
+        CLOCK.replace(self)
+    }
+
     fn at(self, real: Duration) -> Duration {
         if self.is_paused {
             return self.paced;
@@ -43,7 +48,7 @@ impl Clock {
 
     /// Returns this thread's clock, with `real` and `paced` advanced to now.
     fn current() -> Clock {
-        let real = ORIGIN.elapsed();
+        let real = uptime();
         Clock { paced: CLOCK.get().at(real), real, ..CLOCK.get() }
     }
 }
@@ -80,7 +85,7 @@ pub(crate) struct PacedInstant(Duration);
 
 impl openraft::Instant for PacedInstant {
     fn now() -> PacedInstant {
-        PacedInstant(BEFORE_ORIGIN + CLOCK.get().at(ORIGIN.elapsed()))
+        PacedInstant(BEFORE_ORIGIN + CLOCK.get().at(uptime()))
     }
 
     fn checked_add(&self, duration: Duration) -> Option<PacedInstant> {

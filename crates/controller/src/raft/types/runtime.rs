@@ -1,4 +1,4 @@
-//! openraft's runtime: tokio, with the clock of `pace`.
+//! openraft's runtime: `env`, with the clock of `pace`.
 
 use std::io::ErrorKind;
 use std::pin::Pin;
@@ -9,10 +9,10 @@ use futures::future::{BoxFuture, Either, Map, Select, select};
 use openraft::async_runtime::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
 use openraft::{AsyncRuntime, Instant, OptionalSend, OptionalSync};
 use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
-use raftsman_net::Timer;
 use tokio::sync::watch;
 
 use super::pace::{PacedInstant, real};
+use crate::raft::env;
 
 /// The shortest pause before a timer reads the clock again, which matters while the clock is paused.
 const MIN_SLEEP: Duration = Duration::from_millis(5);
@@ -24,14 +24,14 @@ type Race<F> = Select<Pin<Box<F>>, Sleep>;
 pub(crate) struct PacedRuntime(TokioRuntime);
 
 impl AsyncRuntime for PacedRuntime {
-    type JoinError = tokio::task::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = tokio::task::JoinHandle<T>;
+    type JoinError = env::JoinError;
+    type JoinHandle<T: OptionalSend + 'static> = env::JoinHandle<T>;
     type Sleep = Sleep;
     type Instant = PacedInstant;
     type TimeoutError = ErrorKind;
     type Timeout<R, F: Future<Output = R> + OptionalSend> =
         Map<Race<F>, fn(<Race<F> as Future>::Output) -> Result<R, ErrorKind>>;
-    type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
+    type ThreadLocalRng = env::Random;
     type Mpsc = TokioMpsc;
     type Watch = PlainWatch;
     type Oneshot = TokioOneshot;
@@ -51,7 +51,7 @@ impl AsyncRuntime for PacedRuntime {
         T::Output: OptionalSend + 'static,
     {
         // Boxed, so that tokio's task code is compiled once for each output type.
-        tokio::spawn(future.boxed())
+        env::spawn(future.boxed())
     }
 
     fn sleep(duration: Duration) -> Sleep {
@@ -63,7 +63,7 @@ impl AsyncRuntime for PacedRuntime {
         Box::pin(async move {
             while PacedInstant::now() < deadline {
                 let remaining = deadline - PacedInstant::now();
-                Timer::after(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
+                env::Timer::after(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
             }
         })
     }
@@ -80,11 +80,11 @@ impl AsyncRuntime for PacedRuntime {
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
-        join_error.is_panic()
+        env::is_panic(join_error)
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        TokioRuntime::thread_rng()
+        env::rng()
     }
 }
 

@@ -1,24 +1,29 @@
 //! The driver of `succession`. Every member keeps a stream open to the leader, and considers the leader dead if the
 //! stream breaks and a new connection fails.
 
+mod measurement;
+mod succession;
+#[cfg(test)]
+mod succession_tests;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, Fuse, FutureExt, join_all};
 use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
-use raftsman_net::overload::slowdown;
 use raftsman_rpc::raft::Fitness;
 use tokio::sync::{Notify, mpsc};
-use tokio::time::{Instant, sleep, timeout};
 
-use super::Quorum;
-use super::state::current_leader;
-use super::succession::{Effect, Event, Position, Succession, View};
+use self::succession::{Effect, Event, Succession, View};
+use crate::raft::env::{Dial, Instant, dial, sleep, slowdown, spawn, timeout};
 use crate::raft::network::Network;
-use crate::raft::network::peers::{Dial, dial};
+use crate::raft::node::RaftNode;
+use crate::raft::node::state::current_leader;
+use crate::raft::node::timeouts::Position;
 use crate::raft::types::convert::log_id_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId, TypeConfig};
+use crate::raft::verification::Verification;
 
 /// The first and the longest pause before the stream to the leader is opened again.
 const REOPEN_BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(250));
@@ -28,7 +33,10 @@ const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
 const MAX_QUEUED_EVENTS: usize = 256;
 
-pub(super) struct Election {
+/// Moves the leadership before the election timeout.
+pub(crate) struct Election {
+    node: Arc<RaftNode>,
+    verification: Arc<Verification>,
     events: mpsc::Sender<Event>,
     receiver: tokio::sync::Mutex<mpsc::Receiver<Event>>,
     /// Notified when another controller reports that the leader is dead.
@@ -37,9 +45,11 @@ pub(super) struct Election {
 }
 
 impl Election {
-    pub fn new() -> Election {
+    pub fn new(node: Arc<RaftNode>, verification: Arc<Verification>) -> Election {
         let (events, receiver) = mpsc::channel(MAX_QUEUED_EVENTS);
         Election {
+            node,
+            verification,
             events,
             receiver: receiver.into(),
             leader_suspected: Notify::new(),
@@ -52,74 +62,73 @@ impl Election {
             tracing::debug!(%error, "an event is dropped, so an election may have to wait for its timeout");
         }
     }
-}
 
-impl Quorum {
     /// Runs on Raft's thread until Raft stops.
-    pub async fn run_succession(self: Arc<Quorum>) {
+    pub async fn run_succession(self: Arc<Election>) {
         let (mut machine, started) = (Succession::default(), Instant::now());
-        let mut events = self.election.receiver.lock().await;
-        let mut metrics = self.metrics();
+        let interval = self.node.timeouts.heartbeat_interval();
+        let mut events = self.receiver.lock().await;
+        let mut metrics = self.node.metrics();
         let mut poll: Fuse<BoxFuture<'_, Vec<Position>>> = Fuse::terminated();
-        let (mut withdrawal, mut heartbeat_at, mut tick) = (None, started, self.heartbeat_interval);
+        let (mut withdrawal, mut heartbeat_at, mut tick) = (None, started, interval);
         loop {
             let until_due = machine.deadline().map_or(Duration::MAX, |at| at.saturating_sub(started.elapsed()));
             let event = tokio::select! {
+                biased;
                 Some(event) = events.recv() => event,
                 positions = &mut poll => Event::Positions(positions),
                 changed = metrics.changed() => if changed.is_ok() { Event::Tick } else { return },
                 () = sleep(until_due.min(tick)) => Event::Tick,
             };
-            self.check_store();
-            let has_contact = self.check_contact();
+            self.node.check_store();
+            let has_contact = self.node.check_contact();
             let view = self.view();
             // While no timeout is near, the next heartbeat causes a step before this timer wakes the thread.
-            let is_quiet = has_contact && view.lease <= self.lease && self.log.flush_duration().is_zero();
-            tick = if is_quiet { self.heartbeat_interval * 11 / 5 } else { self.heartbeat_interval };
+            let is_quiet =
+                has_contact && view.lease <= self.node.timeouts.lease() && self.node.log.flush_duration().is_zero();
+            tick = if is_quiet { interval * 11 / 5 } else { interval };
             match machine.step(started.elapsed(), &view, event) {
                 Some(Effect::Poll { dead, timeout }) => poll = self.positions(dead, timeout).boxed().fuse(),
                 // Raft may be waiting for the disk, and that must not look like a pause of the process.
-                Some(effect) => drop(tokio::spawn(self.clone().perform(effect, view.clone()).boxed())),
+                Some(effect) => drop(spawn(self.clone().perform(effect, view.clone()).boxed())),
                 None => {}
             }
-            *self.election.fitness.lock() = machine.fitness(&view);
+            *self.fitness.lock() = machine.fitness(&view);
             if std::mem::replace(&mut withdrawal, machine.withdrawal(&view)) != withdrawal {
-                self.raft.runtime_config().heartbeat(withdrawal.is_none());
+                self.node.raft.runtime_config().heartbeat(withdrawal.is_none());
                 if let Some(reason) = withdrawal.filter(|_| !view.is_stalled) {
                     tracing::warn!("this controller is {reason}: pausing its heartbeats, so that another is elected");
                 }
             }
-            // Keep the usual rate of heartbeats with extended timeouts, which a follower may not have.
-            if view.lease > self.lease
-                && withdrawal.is_none()
-                && heartbeat_at.elapsed() >= self.heartbeat_interval * 3 / 2
-            {
+            // A follower may not have extended its timeouts, so the heartbeats must not slow down with the clock.
+            let pause = if view.is_overloaded { 3 * interval } else { interval };
+            if view.lease > self.node.timeouts.lease() && withdrawal.is_none() && heartbeat_at.elapsed() >= pause {
                 heartbeat_at = Instant::now();
-                self.raft.trigger().heartbeat().now_or_never();
+                self.node.raft.trigger().heartbeat().now_or_never();
             }
         }
     }
 
     fn view(&self) -> View {
-        let (may_campaign, metrics) = (self.may_campaign(), self.metrics());
+        let (may_campaign, metrics) = (self.verification.may_campaign(), self.node.metrics());
         let metrics = metrics.borrow();
         let next = metrics.local_committed.map_or(0, |log_id| log_id.index + 1);
-        let leads = metrics.state.is_leader() && self.lost_leader.borrow().is_none();
+        let leads = metrics.state.is_leader() && self.node.leaders.watch_lost().borrow().is_none();
         View {
             uncommitted: Some(next).filter(|_| leads && Some(next) <= metrics.last_log_index),
             id: metrics.id,
             leader: current_leader(&metrics),
             membership: metrics.membership_config.clone(),
-            lease: self.extended_lease(),
-            max_gap: self.lease.mul_f64(self.measured_pace()),
+            lease: self.node.timeouts.extended_lease(),
+            max_gap: self.node.timeouts.lease().mul_f64(self.node.timeouts.measured_pace()),
             is_overloaded: slowdown() > 1,
             may_campaign,
-            is_demoted: self.feed.image().avoids_leading(self.node_id()),
-            is_stalled: *self.stalled.borrow(),
+            is_demoted: self.node.feed.image().avoids_leading(self.node.node_id()),
+            is_stalled: self.node.is_stalled(),
         }
     }
 
-    async fn perform(self: Arc<Quorum>, effect: Effect, view: View) {
+    async fn perform(self: Arc<Election>, effect: Effect, view: View) {
         let node_id = |id| view.membership.membership().get_node(&id).map_or(-1, |node| node.node_id.0);
         let performed = match effect {
             Effect::Succeed { dead, successor } => {
@@ -130,15 +139,15 @@ impl Quorum {
                 self.accept_transfer(TransferLeaderRequest::new(dead, successor, None)).await
             }
             Effect::Transfer { successor, reason } => {
-                let (own, next) = (self.node_id(), node_id(successor));
+                let (own, next) = (self.node.node_id(), node_id(successor));
                 tracing::info!(
                     "the active controller, node {own}, is {reason}: transferring the leadership to node {next}"
                 );
-                self.raft.trigger().transfer_leader(successor).await.map_err(|error| error.to_string())
+                self.node.raft.trigger().transfer_leader(successor).await.map_err(|error| error.to_string())
             }
             // The metrics show a new leader only after its vote is flushed.
-            Effect::Elect if self.raft.with_raft_state(|it| it.vote_ref().committed).await == Ok(false) => {
-                return self.elect(false).await;
+            Effect::Elect if self.node.raft.with_raft_state(|it| it.vote_ref().committed).await == Ok(false) => {
+                return self.verification.elect(false).await;
             }
             Effect::Elect | Effect::Poll { .. } => Ok(()),
         };
@@ -151,47 +160,38 @@ impl Quorum {
         &self,
         transfer: TransferLeaderRequest<TypeConfig>,
     ) -> Result<(), String> {
-        if *transfer.to_node_id() == self.identity.raft_id() && !self.may_campaign() {
+        if *transfer.to_node_id() == self.node.identity.raft_id() && !self.verification.may_campaign() {
             return Err("this controller cannot be a candidate until it has caught up".to_owned());
         }
-        let accepted = self.raft.handle_transfer_leader(transfer).await.map_err(|error| error.to_string())?;
+        let accepted = self.node.raft.handle_transfer_leader(transfer).await.map_err(|error| error.to_string())?;
         accepted.map_err(|error| error.to_string())
-    }
-
-    /// Starts an election now, unless this controller must not be a candidate (see `Participation`).
-    pub(super) async fn elect(&self, with_pre_vote: bool) {
-        if self.may_campaign()
-            && let Err(error) = self.raft.trigger().elect(with_pre_vote).await
-        {
-            tracing::warn!(%error, "cannot start an election");
-        }
     }
 
     /// Transfers the leadership because this controller does not serve the brokers, if another voter is fitter.
     pub fn offer_leadership(&self) {
-        self.election.send(Event::Unreachable { is_confirmed: false });
+        self.send(Event::Unreachable { is_confirmed: false });
     }
 
     /// Transfers the leadership because brokers reach a standby but not this controller, if any voter can take it.
     pub fn transfer_leadership(&self) {
-        self.election.send(Event::Unreachable { is_confirmed: true });
+        self.send(Event::Unreachable { is_confirmed: true });
     }
 
     pub(in crate::raft) fn fitness(&self) -> Fitness {
-        *self.election.fitness.lock()
+        *self.fitness.lock()
     }
 
     /// Records that another member has found `leader` dead, and checks that leader from here.
     pub(in crate::raft) fn note_lost_leader(&self, by: RaftId, leader: RaftId) {
-        self.election.send(Event::LeaderLost { by, leader });
-        if self.metrics().borrow().current_leader == Some(leader) {
-            self.election.leader_suspected.notify_waiters();
+        self.send(Event::LeaderLost { by, leader });
+        if self.node.metrics().borrow().current_leader == Some(leader) {
+            self.leader_suspected.notify_waiters();
         }
     }
 
     /// Monitors each successive leader until it is replaced. Runs until Raft stops.
-    pub async fn watch_leaders(self: Arc<Quorum>) {
-        let mut metrics = self.metrics();
+    pub async fn watch_leaders(self: Arc<Election>) {
+        let mut metrics = self.node.metrics();
         let other_leader = |metrics: &Metrics| {
             let id = metrics.current_leader.filter(|id| *id != metrics.id)?;
             Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
@@ -200,6 +200,7 @@ impl Quorum {
             let watched = other_leader(&metrics.borrow());
             let Some((id, node)) = &watched else { continue };
             tokio::select! {
+                biased;
                 () = self.monitor(*id, node) => {}
                 changed = metrics.wait_for(|now| other_leader(now) != watched) => if changed.is_err() { return },
             }
@@ -207,24 +208,25 @@ impl Quorum {
     }
 
     async fn monitor(&self, leader: RaftId, node: &QuorumNode) {
-        let network = Network::new(&self.transport, leader, node);
+        let network = Network::new(&self.node.transport, leader, node);
         let (mut was_connected, mut backoff) = (false, REOPEN_BACKOFF.0);
         loop {
-            let opened = timeout(self.with_distance(OPEN_TIMEOUT), network.stand()).await;
+            let opened = timeout(self.node.timeouts.extend(OPEN_TIMEOUT), network.stand()).await;
             if opened.is_err() {
-                self.address_book.mark_missed(node, &self.address_book.address_of(node));
+                self.node.address_book.mark_missed(node, &self.node.address_book.address_of(node));
             }
             // Another member responds at the address if the leader's node has restarted with an empty disk.
             let is_replaced = matches!(&opened, Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition);
             if let Ok(Ok(mut stream)) = opened {
                 (was_connected, backoff) = (true, REOPEN_BACKOFF.0);
                 tokio::select! {
+                    biased;
                     () = async { while let Ok(Some(_)) = stream.message().await {} } => {}
-                    () = self.election.leader_suspected.notified() => {}
+                    () = self.leader_suspected.notified() => {}
                 }
             }
             if (is_replaced && was_connected) || self.is_dead(node, was_connected).await {
-                self.election.send(Event::LeaderLost { by: self.identity.raft_id(), leader });
+                self.send(Event::LeaderLost { by: self.node.identity.raft_id(), leader });
             }
             sleep(backoff).await;
             backoff = (2 * backoff).min(REOPEN_BACKOFF.1);
@@ -233,8 +235,8 @@ impl Quorum {
 
     /// A first connection may be slow, for example because of DNS, so a timeout counts only if `was_connected`.
     async fn is_dead(&self, node: &QuorumNode, was_connected: bool) -> bool {
-        for (host, port) in self.address_book.addresses_of(node) {
-            match dial(&host, port, self.with_distance(DIAL_TIMEOUT)).await {
+        for (host, port) in self.node.address_book.addresses_of(node) {
+            match dial(&host, port, self.node.timeouts.extend(DIAL_TIMEOUT)).await {
                 Dial::ConnectionRefused => {}
                 Dial::NoResponse if was_connected => {}
                 Dial::NoResponse | Dial::Connected => return false,
@@ -245,22 +247,22 @@ impl Quorum {
 
     /// Returns the positions of this controller and of the voters that respond in time, except `dead`. Also adapts the
     /// timeouts to their flush times and leases.
-    pub(super) async fn positions(&self, dead: Option<RaftId>, limit: Duration) -> Vec<Position> {
-        let (own, stored) = (self.identity.raft_id(), self.metrics().borrow().membership_config.clone());
+    async fn positions(&self, dead: Option<RaftId>, limit: Duration) -> Vec<Position> {
+        let (own, stored) = (self.node.identity.raft_id(), self.node.metrics().borrow().membership_config.clone());
         let membership = stored.membership();
         let asked = membership.voter_ids().filter(|id| Some(*id) != dead && *id != own).map(|id| async move {
-            let network = Network::new(&self.transport, id, membership.get_node(&id)?);
+            let network = Network::new(&self.node.transport, id, membership.get_node(&id)?);
             let asked = Instant::now();
-            let reply = timeout(self.with_distance(limit), network.log_position(dead)).await.ok()??;
+            let reply = timeout(self.node.timeouts.extend(limit), network.log_position(dead)).await.ok()??;
             let last_log_id = reply.last_log_id.as_ref().map(log_id_from_pb);
             let [flush_time, lease] = [reply.flush_ms, reply.lease_ms].map(Duration::from_millis);
             Some(Position { id, last_log_id, flush_time, round_trip: asked.elapsed(), lease, fitness: reply.fitness() })
         });
         let mut positions: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
-        let (last_log_id, flush_time) = (self.last_log_id(), self.log.expected_flush_time());
-        let (lease, fitness) = (self.extended_lease(), self.fitness());
+        let (last_log_id, flush_time) = (self.node.last_log_id(), self.node.log.expected_flush_time());
+        let (lease, fitness) = (self.node.timeouts.extended_lease(), self.fitness());
         positions.push(Position { id: own, last_log_id, flush_time, round_trip: Duration::ZERO, lease, fitness });
-        self.delays.lock().note_positions(membership, &positions);
+        self.node.timeouts.note_positions(membership, &positions);
         positions
     }
 }

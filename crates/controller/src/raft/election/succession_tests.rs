@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use raftsman_rpc::raft::Fitness;
 
-use super::succession::{Effect, Event, Position, Succession, View};
+use super::succession::{Effect, Event, Succession, View};
+use crate::raft::node::timeouts::Position;
 use crate::raft::types::{QuorumNode, StoredMembership, Vote, log_id_at};
 
 fn number(word: &str) -> u64 {

@@ -5,17 +5,16 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use openraft::ReadPolicy;
-use raftsman_net::overload::extend;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, CollectMap, WallTime};
-use tokio::time::timeout;
 
-use super::Quorum;
-use super::types::QuorumNode;
+use super::RaftNode;
+use crate::raft::env::{extend, timeout};
+use crate::raft::types::QuorumNode;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Quorum {
+impl RaftNode {
     /// Reads the wall clocks of the other voters. The value is `None` for a voter that does not respond. Voters whose
     /// release does not report the clock are omitted.
     pub async fn read_clocks(&self) -> BTreeMap<BrokerId, Option<WallTime>> {
@@ -42,12 +41,12 @@ impl Quorum {
 
     /// Has the other voters contact each other. Returns, for each one that responds, the voters that it cannot reach.
     pub async fn probe_links(&self) -> BTreeMap<BrokerId, Vec<i32>> {
-        let members = self.describe_other_voters(true, 2 * self.with_distance(TIMEOUT)).await;
+        let members = self.describe_other_voters(true, 2 * self.timeouts.extend(TIMEOUT)).await;
         members.into_iter().filter_map(|(id, member)| Some((id, member?.unreachable_voters))).collect_map()
     }
 
-    pub(super) async fn unreachable_voters(&self) -> Vec<i32> {
-        let members = self.describe_other_voters(false, self.with_distance(TIMEOUT)).await;
+    pub(in crate::raft) async fn unreachable_voters(&self) -> Vec<i32> {
+        let members = self.describe_other_voters(false, self.timeouts.extend(TIMEOUT)).await;
         members.into_iter().filter(|(_, member)| member.is_none()).map(|(id, _)| id.0).collect()
     }
 

@@ -1,27 +1,17 @@
 //! This controller's running Raft node: it takes proposals and reports the state of the quorum.
 //!
-//! `succession` replaces a dead or unfit leader quickly, and `election` drives it. `timeouts` adapts to distant voters
-//! and slow disks. `description` queries the state of other controllers. `verification` detects a metadata directory
-//! that is outdated or a copy, using the rules in `history` and `participation`.
+//! `state` tracks the leader. `timeouts` adapts to distant voters, slow disks and a shortage of CPU. `description` and
+//! `peer_checks` query the other controllers.
 
 pub(super) mod catch_up;
 pub(super) mod description;
-mod election;
-pub(super) mod history;
 pub(super) mod log_report;
 pub(super) mod measures;
-pub(super) mod participation;
-#[cfg(test)]
-mod participation_tests;
-mod recovery;
-mod state;
-mod succession;
-#[cfg(test)]
-mod succession_tests;
-mod timeouts;
-mod verification;
+mod peer_checks;
+pub(super) mod state;
+pub(super) mod timeouts;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,21 +19,17 @@ use std::time::Duration;
 use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 use openraft::{Config, Raft, SnapshotPolicy};
-use parking_lot::Mutex;
-use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
-use raftsman_net::overload::extend;
+use raftsman_metadata::{EntryOutcome, MetadataEntry};
 use raftsman_rpc::metadata::Batch;
-use raftsman_rpc::raft::Checkpoint;
 use raftsman_types::{BrokerId, Counter};
 use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
-use self::election::Election;
-use self::recovery::Recovery;
+use self::state::Leaders;
 pub(crate) use self::state::QuorumState;
-use self::timeouts::Delays;
-use self::verification::Verification;
+use self::timeouts::Timeouts;
 use crate::config::{ControllerConfig, RaftTimings};
+use crate::raft::env::{extend, sleep, timeout};
 use crate::raft::network::Transport;
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::callers::Callers;
@@ -55,8 +41,7 @@ use crate::raft::storage::feed::MetadataFeed;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
 use crate::raft::storage::state_machine::StateMachine;
-use crate::raft::types::pace::PacedInstant;
-use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, TypeConfig, Vote};
+use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, QuorumNode, TypeConfig, Vote, format_address};
 
 /// How long a proposal may take before its outcome counts as unknown.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,16 +51,18 @@ const PROPOSAL_RETRY: Duration = Duration::from_millis(2);
 /// Otherwise check-quorum would turn every pause of one lease into an election.
 const LEADER_PACE: u32 = 2;
 
+/// The minimum interval between flushes of `Acknowledgements`, the table of each member's last acknowledged entry.
+const SAVE_INTERVAL: Duration = Duration::from_millis(250);
 /// How long shutdown waits for Raft to stop. A timeout is needed because Raft may be blocked on a hung disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The advice in the error message when the metadata store fails while the controller is running.
-const RESTART: &str = "Check the disk, and start the node again";
+pub(super) const RESTART: &str = "Check the disk, and start the node again";
 
-/// This controller's part of the quorum: Raft and everything that it needs.
-pub(crate) struct Quorum {
+/// Raft with its storage and connections. The other parts of the quorum build on it.
+pub(crate) struct RaftNode {
     pub(super) raft: Raft<TypeConfig, StateMachine>,
-    transport: Arc<Transport>,
+    pub(super) transport: Arc<Transport>,
     pub(super) log: LogStore,
     pub(super) identity: Arc<Identity>,
     pub(super) address_book: Arc<AddressBook>,
@@ -84,36 +71,16 @@ pub(crate) struct Quorum {
     pub(super) contacts: Arc<Contacts>,
     pub(super) callers: Callers,
     pub(super) catch_up: CatchUp,
-    pub(super) verification: Verification,
-    acknowledgements: Arc<Acknowledgements>,
-    last_checkpoint: Mutex<Option<Checkpoint>>,
-    /// A nonzero id that distinguishes this process from one that runs on a copy of the same metadata directory.
-    process_id: u64,
-    pub authorizer: Authorizer,
-    pub(super) initial_users: ScramUsers,
+    pub(super) acknowledgements: Arc<Acknowledgements>,
+    pub(super) leaders: Leaders,
+    pub timeouts: Timeouts,
     pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
-    /// Held while a request changes the voters.
-    pub(super) changing_voters: tokio::sync::Mutex<()>,
-    /// Configured controllers that belong to another cluster, with their addresses.
-    pub(super) in_other_clusters: Mutex<BTreeMap<BrokerId, String>>,
-    election: Election,
-    delays: Mutex<Delays>,
-    recovery: Mutex<Recovery>,
-    /// The newest leader that this controller knows of, and since when.
-    newest_leader: watch::Sender<Option<(Vote, PacedInstant)>>,
-    /// That leader, while it is silent or has no majority.
-    lost_leader: watch::Sender<Option<Vote>>,
     /// The fatal error that stops this controller.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the metadata store is stuck.
     stalled: watch::Sender<bool>,
-    /// How long a follower rejects candidates after a request from its leader, on openraft's clock.
-    lease: Duration,
-    heartbeat_interval: Duration,
-    /// The number of leaders seen since startup, counting each once per term.
-    elections: Counter,
 }
 
 /// The outcome of a proposal.
@@ -153,12 +120,12 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     config.validate().map_err(|e| format!("Raft's timeouts are inconsistent: {e}"))
 }
 
-impl Quorum {
+impl RaftNode {
     /// Starts Raft on the caller's runtime.
     ///
     /// # Errors
     /// The timeouts are inconsistent, or the store cannot be read.
-    pub async fn start(config: &ControllerConfig, storage: Storage) -> Result<Arc<Quorum>, String> {
+    pub async fn start(config: &ControllerConfig, storage: Storage) -> Result<Arc<RaftNode>, String> {
         let raft_config = raft_config(&config.raft)?;
         let identity = Arc::new(storage.identity);
         let address_book = Arc::new(AddressBook::new(config));
@@ -189,7 +156,7 @@ impl Quorum {
         // Make one call to the Raft task, to ensure that the task has published its first metrics.
         raft.is_initialized().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         raft.runtime_config().elect(is_new);
-        Ok(Arc::new(Quorum {
+        Ok(Arc::new(RaftNode {
             raft,
             transport,
             log,
@@ -200,26 +167,13 @@ impl Quorum {
             contacts,
             callers: Callers::default(),
             catch_up: CatchUp::new(),
-            verification: Verification::new(is_new),
             acknowledgements,
-            last_checkpoint: Mutex::default(),
-            process_id: rand::random::<u64>().max(1),
-            authorizer: config.authorizer.clone(),
-            initial_users: config.defaults.initial_users.clone(),
+            leaders: Leaders::default(),
+            timeouts: Timeouts::new(&config.raft),
             limits: config.defaults.limits,
-            changing_voters: tokio::sync::Mutex::default(),
-            in_other_clusters: Mutex::default(),
-            election: Election::new(),
-            delays: Mutex::default(),
-            lost_leader: watch::Sender::new(None),
-            newest_leader: watch::Sender::new(None),
+            unclean_elections: Counter::default(),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
-            lease: Duration::from_millis(config.raft.election_timeout_max_ms),
-            heartbeat_interval: Duration::from_millis(config.raft.heartbeat_ms),
-            unclean_elections: Counter::default(),
-            recovery: Mutex::new(Recovery::new(Duration::from_millis(config.session_timeout_ms))),
-            elections: Counter::default(),
         }))
     }
 
@@ -271,7 +225,8 @@ impl Quorum {
     pub async fn propose(&self, entry: &MetadataEntry) -> Proposal {
         let encoded = EncodedEntry(Batch::from(entry).to_bytes());
         let proposal = tokio::select! {
-            written = tokio::time::timeout(extend(PROPOSAL_TIMEOUT), self.write(encoded)) => written.unwrap_or(Proposal::Unknown),
+            biased;
+            written = timeout(extend(PROPOSAL_TIMEOUT), self.write(encoded)) => written.unwrap_or(Proposal::Unknown),
             // The local store has stalled, but the other controllers may have the entry and may still commit it.
             () = self.wait_for_stall() => Proposal::Unknown,
         };
@@ -291,7 +246,7 @@ impl Quorum {
                         return Proposal::Rejected;
                     }
                     // The leader is waiting for its first acknowledgement, or for the end of a transfer.
-                    tokio::time::sleep(extend(PROPOSAL_RETRY)).await;
+                    sleep(extend(PROPOSAL_RETRY)).await;
                 }
                 // This includes an entry that was truncated here. Another voter may still have it, and commit it.
                 Err(error) => {
@@ -303,9 +258,9 @@ impl Quorum {
     }
 
     /// Detects a stalled metadata store: a flush that lasts longer than two leases.
-    fn check_store(&self) {
+    pub(super) fn check_store(&self) {
         let waited = self.log.flush_duration();
-        let stalled = waited > extend(2 * self.lease) + self.delays.lock().flush_time;
+        let stalled = waited > self.timeouts.stall_limit();
         if self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled) {
             match stalled {
                 true => tracing::warn!(
@@ -315,6 +270,10 @@ impl Quorum {
                 false => tracing::info!("the metadata store's disk responds again"),
             }
         }
+    }
+
+    pub(super) fn is_stalled(&self) -> bool {
+        *self.stalled.borrow()
     }
 
     pub fn watch_stalls(&self) -> watch::Receiver<bool> {
@@ -340,7 +299,7 @@ impl Quorum {
 
     /// Triggers a snapshot whenever the entries since the last snapshot reach `limit_bytes`. openraft's own snapshot
     /// policy considers only the number of entries.
-    pub async fn snapshot_by_size(self: Arc<Quorum>, limit_bytes: u64) {
+    pub async fn snapshot_by_size(self: Arc<RaftNode>, limit_bytes: u64) {
         let mut versions = self.feed.watch_version();
         while versions.changed().await.is_ok() {
             if self.feed.take_log_bytes(limit_bytes)
@@ -359,10 +318,40 @@ impl Quorum {
         let is_alone = now.membership_config.membership().voter_ids().eq([now.id]);
         if is_alone && now.snapshot < now.last_applied && self.raft.trigger().snapshot().await.is_ok() {
             let written = metrics.wait_for(|later| later.snapshot >= now.last_applied);
-            if tokio::time::timeout(STOP_TIMEOUT, written).await.is_err() {
+            if timeout(STOP_TIMEOUT, written).await.is_err() {
                 tracing::info!("stopping before the last snapshot of the metadata is written");
             }
         }
+    }
+
+    /// Stores the table of each member's last acknowledged entry whenever the table changes.
+    pub async fn keep_acknowledgements(self: Arc<RaftNode>) {
+        loop {
+            self.acknowledgements.changed().await;
+            sleep(SAVE_INTERVAL).await;
+            if let Err(error) = self.save_acknowledgements().await {
+                return self.fail(format!(
+                    "the metadata quorum stopped on this node: its store cannot be written: {error}. {RESTART}"
+                ));
+            }
+        }
+    }
+
+    async fn save_acknowledgements(&self) -> io::Result<()> {
+        let stored = self.metrics().borrow().membership_config.clone();
+        let is_member = |id| id == self.identity.raft_id() || stored.membership().get_node(&id).is_some();
+        self.acknowledgements.save(is_member).await
+    }
+
+    /// Returns the id of the last entry, whether it is still in the log or only in the snapshot.
+    pub(super) fn log_end(&self) -> Option<LogId> {
+        self.last_log_id().max(self.metrics().borrow().last_applied)
+    }
+
+    pub(super) fn all_addresses_of<'a>(&self, nodes: impl IntoIterator<Item = &'a QuorumNode>) -> BTreeSet<String> {
+        let of =
+            |node| self.address_book.addresses_of(node).into_iter().map(|(host, port)| format_address(&host, port));
+        nodes.into_iter().flat_map(of).collect()
     }
 
     /// Stops Raft. The log needs no final flush, because entries are flushed before they are acknowledged.
@@ -374,7 +363,7 @@ impl Quorum {
             }
             stopped
         };
-        match tokio::time::timeout(STOP_TIMEOUT, stopping).await {
+        match timeout(STOP_TIMEOUT, stopping).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(%error, "Raft did not shut down cleanly"),
             Err(_) => tracing::warn!("Raft did not stop in time"),

@@ -1,10 +1,10 @@
 use raftsman_rpc::raft::Comparison;
 
-use super::description::Description;
-use super::log_report::LogReport;
 use super::participation::Participation::{Full, Outdated, Replaced, Unverified};
 use super::participation::{Conflict, Own, Participation};
-use crate::raft::membership::voter_sets::tests::{membership, node};
+use crate::raft::node::description::Description;
+use crate::raft::node::log_report::LogReport;
+use crate::raft::types::voter_sets::tests::{membership, node};
 use crate::raft::types::{LogId, RaftId, log_id_at};
 
 fn entry(index: u64) -> LogId {

@@ -7,7 +7,7 @@ use openraft::raft::AppendEntriesRequest;
 use raftsman_metadata::MetadataImage;
 use tokio::sync::{Notify, watch};
 
-use super::Quorum;
+use super::RaftNode;
 use crate::raft::types::TypeConfig;
 
 pub(in crate::raft) struct CatchUp {
@@ -44,9 +44,9 @@ impl CatchUp {
     }
 }
 
-impl Quorum {
+impl RaftNode {
     /// Runs until this controller has caught up.
-    pub async fn track_catch_up(self: Arc<Quorum>) {
+    pub async fn track_catch_up(self: Arc<RaftNode>) {
         let catch_up = &self.catch_up;
         let mut metrics = self.metrics();
         loop {
@@ -58,6 +58,7 @@ impl Quorum {
                 return self.set_caught_up();
             }
             tokio::select! {
+                biased;
                 changed = metrics.changed() => if changed.is_err() { return },
                 () = catch_up.target_changed.notified() => {}
             }
@@ -68,7 +69,7 @@ impl Quorum {
         self.catch_up.is_complete.send_replace(true);
     }
 
-    pub(super) fn is_caught_up(&self) -> bool {
+    pub(in crate::raft) fn is_caught_up(&self) -> bool {
         *self.catch_up.is_complete.borrow()
     }
 

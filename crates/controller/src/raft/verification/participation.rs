@@ -9,9 +9,9 @@
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::BrokerId;
 
-use super::description::Description;
-use super::log_report::LogReport;
-use crate::raft::membership::voter_sets::is_majority;
+use crate::raft::node::description::Description;
+use crate::raft::node::log_report::LogReport;
+use crate::raft::types::voter_sets::is_majority;
 use crate::raft::types::{LogId, Membership, RaftId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

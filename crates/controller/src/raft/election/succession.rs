@@ -12,8 +12,9 @@ use std::time::Duration;
 
 use raftsman_rpc::raft::Fitness;
 
-use crate::raft::membership::voter_sets::is_majority;
-use crate::raft::types::{LogId, RaftId, StoredMembership, Vote};
+use crate::raft::node::timeouts::Position;
+use crate::raft::types::voter_sets::is_majority;
+use crate::raft::types::{RaftId, StoredMembership, Vote};
 
 /// The first and the longest pause between the polls of a failover. The pause is also the poll's timeout.
 const POLL_BACKOFF: (Duration, Duration) = (Duration::from_millis(40), Duration::from_millis(300));
@@ -52,16 +53,6 @@ pub(super) struct View {
     pub is_stalled: bool,
     /// Whether the process is so short of CPU that it extends its timeouts.
     pub is_overloaded: bool,
-}
-
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Position {
-    pub id: RaftId,
-    pub last_log_id: Option<LogId>,
-    pub flush_time: Duration,
-    pub round_trip: Duration,
-    pub lease: Duration,
-    pub fitness: Fitness,
 }
 
 #[derive(Debug)]

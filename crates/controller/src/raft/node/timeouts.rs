@@ -1,32 +1,39 @@
-//! Extends Raft's timeouts if the voters are far apart, or if every majority includes a voter with a slow disk.
+//! Extends Raft's timeouts if the voters are far apart, if every majority includes a voter with a slow disk, or if this
+//! process is short of CPU.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::Timer;
-use raftsman_net::overload::{extend, slowdown};
-use raftsman_net::tick::sleep_until_tick;
-use tokio::time::sleep;
+use parking_lot::Mutex;
+use raftsman_rpc::raft::Fitness;
 
-use super::Quorum;
-use super::succession::Position;
-use crate::raft::types::{Membership, RaftId};
+use crate::config::RaftTimings;
+use crate::raft::env::{extend, slowdown};
+use crate::raft::types::{LogId, Membership, RaftId};
 
-/// The shortest and the longest pause between measurements.
-const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
 /// The longest round trip and the longest flush for which the timeouts are extended.
-const MAX_DELAY: Duration = Duration::from_secs(2);
+pub(in crate::raft) const MAX_DELAY: Duration = Duration::from_secs(2);
 /// How many round trips are kept per voter. The shortest counts, because a busy machine inflates some of them.
 const MAX_SAMPLES: usize = 3;
 
+/// A voter's response to a poll.
+#[derive(Debug, Clone, Copy, Default)]
+pub(in crate::raft) struct Position {
+    pub id: RaftId,
+    pub last_log_id: Option<LogId>,
+    pub flush_time: Duration,
+    pub round_trip: Duration,
+    pub lease: Duration,
+    pub fitness: Fitness,
+}
+
 #[derive(Debug, Default)]
-pub(super) struct Delays {
+struct Delays {
     round_trips: BTreeMap<RaftId, VecDeque<Duration>>,
     /// The shortest time within which a majority can flush. Zero if no majority responds.
-    pub flush_time: Duration,
+    flush_time: Duration,
     /// The longest lease among the voters that respond.
-    pub longest_lease: Duration,
+    longest_lease: Duration,
 }
 
 impl Delays {
@@ -41,7 +48,7 @@ impl Delays {
         });
     }
 
-    pub fn note_positions(&mut self, membership: &Membership, positions: &[Position]) {
+    fn note_positions(&mut self, membership: &Membership, positions: &[Position]) {
         let of_majority = |voters: &BTreeSet<RaftId>| {
             let mut times: Vec<_> =
                 positions.iter().filter(|it| voters.contains(&it.id)).map(|it| it.flush_time).collect();
@@ -59,52 +66,58 @@ impl Delays {
     }
 }
 
-impl Quorum {
-    pub async fn measure_distances(self: Arc<Quorum>) {
-        let (mut pause, mut was_far) = (MEASURE_EVERY.0, false);
-        let mut lost_leader = self.lost_leader.subscribe();
-        loop {
-            let positions = self.positions(None, MAX_DELAY).await;
-            self.delays.lock().note_round_trips(&positions);
-            let farthest = self.delays.lock().farthest();
-            if std::mem::replace(&mut was_far, farthest > self.heartbeat_interval) != was_far {
-                tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
-            }
-            // A leader may be lost because the network has become slower, so measure more often then.
-            let due = if pause < MEASURE_EVERY.1 {
-                Timer::after(extend(pause).min(MEASURE_EVERY.1))
-            } else {
-                sleep_until_tick(pause)
-            };
-            let is_lost = tokio::select! {
-                _ = lost_leader.changed() => true,
-                () = due => self.leader().is_none(),
-            };
-            pause = if is_lost { MEASURE_EVERY.0 } else { (2 * pause).min(MEASURE_EVERY.1) };
+/// Raft's timeouts, and the measurements that extend them.
+pub(crate) struct Timeouts {
+    lease: Duration,
+    heartbeat_interval: Duration,
+    delays: Mutex<Delays>,
+}
+
+impl Timeouts {
+    pub fn new(timings: &RaftTimings) -> Timeouts {
+        Timeouts {
+            lease: Duration::from_millis(timings.election_timeout_max_ms),
+            heartbeat_interval: Duration::from_millis(timings.heartbeat_ms),
+            delays: Mutex::default(),
         }
     }
 
-    /// Polls the voters often while there is no leader, this controller's disk is slow, or the timeouts are extended.
-    pub async fn measure_flush_times(self: Arc<Quorum>) {
-        let mut metrics = self.metrics();
-        loop {
-            let is_slow = self.measured_pace() > 1.0 || self.log.flush_duration() > self.heartbeat_interval;
-            if is_slow || self.leader().is_none() {
-                self.positions(None, MEASURE_EVERY.0).await;
-                sleep(extend(MEASURE_EVERY.0)).await;
-            } else if metrics.changed().await.is_err() {
-                return;
-            }
-        }
+    /// How long a follower rejects candidates after a request from its leader, on openraft's clock.
+    pub fn lease(&self) -> Duration {
+        self.lease
+    }
+
+    pub fn heartbeat_interval(&self) -> Duration {
+        self.heartbeat_interval
+    }
+
+    pub fn longest_lease(&self) -> Duration {
+        self.delays.lock().longest_lease
+    }
+
+    /// How long a flush may last before the disk counts as stalled.
+    pub fn stall_limit(&self) -> Duration {
+        extend(2 * self.lease) + self.delays.lock().flush_time
+    }
+
+    /// Returns the round-trip time to the farthest voter.
+    pub(in crate::raft) fn note_round_trips(&self, positions: &[Position]) -> Duration {
+        let mut delays = self.delays.lock();
+        delays.note_round_trips(positions);
+        delays.farthest()
+    }
+
+    pub(in crate::raft) fn note_positions(&self, membership: &Membership, positions: &[Position]) {
+        self.delays.lock().note_positions(membership, positions);
     }
 
     /// The factor by which Raft's timeouts are extended.
-    pub(super) fn pace(&self) -> f64 {
+    pub(in crate::raft) fn pace(&self) -> f64 {
         self.measured_pace().max(slowdown().into())
     }
 
     /// The factor that the network and the disks require. A voter flushes twice before it acknowledges a new leader.
-    pub(super) fn measured_pace(&self) -> f64 {
+    pub(in crate::raft) fn measured_pace(&self) -> f64 {
         let delays = self.delays.lock();
         (delays.farthest() + 2 * delays.flush_time).div_duration_f64(self.heartbeat_interval).max(1.0)
     }
@@ -114,7 +127,7 @@ impl Quorum {
     }
 
     /// Extends a timeout for a shortage of CPU, and by two round trips to the farthest voter.
-    pub(crate) fn with_distance(&self, limit: Duration) -> Duration {
+    pub(crate) fn extend(&self, limit: Duration) -> Duration {
         extend(limit) + 2 * self.delays.lock().farthest()
     }
 }

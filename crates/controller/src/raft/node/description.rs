@@ -6,11 +6,11 @@ use raftsman_metadata::NodeLimits;
 use raftsman_metadata::features::FeatureRange;
 use raftsman_rpc::{features_from_pb, raft as pb};
 use raftsman_types::BrokerId;
-use tokio::time::timeout;
 
-use super::Quorum;
+use super::RaftNode;
 use super::log_report::LogReport;
 use crate::config::ControllerConfig;
+use crate::raft::env::{sleep, timeout};
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::peers::Peers;
 use crate::raft::types::convert::member_from_pb;
@@ -94,14 +94,14 @@ pub(crate) async fn wait_for_leader(config: &ControllerConfig) {
             && config.cluster_id.as_deref().is_none_or(|own| it.cluster_id.as_deref() == Some(own))
     };
     while !Description::collect(&peers, seeds.clone(), None, 4 * ASK_TIMEOUT).await.iter().any(has_leader) {
-        tokio::time::sleep(ASK_TIMEOUT).await;
+        sleep(ASK_TIMEOUT).await;
     }
 }
 
-impl Quorum {
+impl RaftNode {
     /// Asks the controllers at these addresses to describe themselves. Returns those that respond in time.
     pub(in crate::raft) async fn describe(&self, addresses: impl IntoIterator<Item = String>) -> Vec<Description> {
-        Description::collect(&self.peers, addresses, None, self.with_distance(ASK_TIMEOUT)).await
+        Description::collect(&self.peers, addresses, None, self.timeouts.extend(ASK_TIMEOUT)).await
     }
 
     /// Asks all members, including this one, to describe themselves. Returns those that respond in time.
@@ -121,7 +121,7 @@ impl Quorum {
     }
 
     /// Drops the connections on which another node than the expected one has responded, as after a change of addresses.
-    pub(super) fn disconnect_from_wrong_nodes(&self, responses: &[Description]) {
+    pub(in crate::raft) fn disconnect_from_wrong_nodes(&self, responses: &[Description]) {
         let stored = self.metrics().borrow().membership_config.clone();
         let members = stored.nodes().map(|(_, node)| (node.node_id, self.address_book.address_of(node)));
         let expected: Vec<_> = members.chain(self.address_book.initial_voters().clone()).collect();

@@ -5,12 +5,14 @@ use std::sync::Arc;
 use openraft::errors::Fatal;
 use openraft::{Instant, ServerState};
 use raftsman_net::runtime::boxed;
+use raftsman_types::Counter;
 use tokio::sync::watch;
 
-use super::{LEADER_PACE, Quorum, RESTART};
-use crate::raft::membership::voter_sets::is_majority;
+use super::{LEADER_PACE, RESTART, RaftNode};
+use crate::raft::env::spawn;
 use crate::raft::network::contacts::Contact;
 use crate::raft::types::pace::{PacedInstant, set_pace};
+use crate::raft::types::voter_sets::is_majority;
 use crate::raft::types::{Metrics, QuorumNode, RaftId, Vote};
 
 /// The quorum as this controller sees it.
@@ -35,14 +37,24 @@ pub(crate) struct Member {
 }
 
 /// Returns the leader and its term according to Raft, which keeps a silent leader until an election starts.
-pub(super) fn current_leader(metrics: &Metrics) -> Option<Vote> {
+pub(in crate::raft) fn current_leader(metrics: &Metrics) -> Option<Vote> {
     metrics.current_leader.map(|id| Vote::new_committed(metrics.current_term, id))
 }
 
-impl Quorum {
+/// The leaders that this controller has seen.
+#[derive(Default)]
+pub(in crate::raft) struct Leaders {
+    /// The newest leader that this controller knows of, and since when.
+    newest: watch::Sender<Option<(Vote, PacedInstant)>>,
+    /// That leader, while it is silent or has no majority.
+    lost: watch::Sender<Option<Vote>>,
+    elections: Counter,
+}
+
+impl Leaders {
     /// Records that `vote` identifies an elected leader, and counts the election if that leader is new.
-    pub(super) fn note_leader(&self, vote: Vote) {
-        self.newest_leader.send_if_modified(|known| {
+    pub fn note(&self, vote: Vote) {
+        self.newest.send_if_modified(|known| {
             let is_newer = known.is_none_or(|(known, _)| vote > known);
             if is_newer {
                 *known = Some((vote, PacedInstant::now()));
@@ -52,32 +64,44 @@ impl Quorum {
         });
     }
 
+    pub fn watch_lost(&self) -> watch::Receiver<Option<Vote>> {
+        self.lost.subscribe()
+    }
+}
+
+impl RaftNode {
+    /// The number of leaders seen since startup, counting each once per term.
+    pub fn elections(&self) -> u64 {
+        self.leaders.elections.get()
+    }
+
     /// Detects that the leader has lost its majority, or this follower its leader. Must run on Raft's thread. Returns
     /// whether the last contact is so recent that it lasts for at least another lease.
-    pub(super) fn check_contact(&self) -> bool {
+    pub(in crate::raft) fn check_contact(&self) -> bool {
         let metrics = self.metrics();
         let metrics = metrics.borrow();
         let leads = metrics.state == ServerState::Leader;
         if let Some(own) = current_leader(&metrics).filter(|_| leads) {
-            self.note_leader(own);
+            self.leaders.note(own);
         }
+        let lease = self.timeouts.lease();
         let (contact, limit) = match leads {
-            true => (metrics.last_quorum_acked, self.lease),
-            false => (metrics.last_leader_contact, 2 * self.lease),
+            true => (metrics.last_quorum_acked, lease),
+            false => (metrics.last_leader_contact, 2 * lease),
         };
         let is_alone = leads && is_majority(metrics.membership_config.membership(), |id| id == metrics.id);
         let is_silent = |since: PacedInstant| contact.map_or(since, |at| since.max(*at)).elapsed() > limit;
         let lost =
-            self.newest_leader.borrow().filter(|(_, since)| !is_alone && is_silent(*since)).map(|(vote, _)| vote);
-        self.lost_leader.send_if_modified(|before| std::mem::replace(before, lost) != lost);
-        let pace = self.pace();
+            self.leaders.newest.borrow().filter(|(_, since)| !is_alone && is_silent(*since)).map(|(vote, _)| vote);
+        self.leaders.lost.send_if_modified(|before| std::mem::replace(before, lost) != lost);
+        let pace = self.timeouts.pace();
         set_pace(match (leads, lost) {
             (true, None) => pace * f64::from(LEADER_PACE),
             // The pauses between its probes must outlast its followers' leases, or they could never vote for another.
-            (true, Some(_)) => pace.max(self.delays.lock().longest_lease.div_duration_f64(self.lease)),
+            (true, Some(_)) => pace.max(self.timeouts.longest_lease().div_duration_f64(lease)),
             (false, _) => pace,
         });
-        is_alone || contact.is_some_and(|at| (*at).elapsed() < self.lease / 2)
+        is_alone || contact.is_some_and(|at| (*at).elapsed() < lease / 2)
     }
 
     /// Returns the leader that the brokers should use.
@@ -88,26 +112,27 @@ impl Quorum {
         let metrics = self.metrics();
         let metrics = metrics.borrow();
         // With a slow disk, the metrics show a new leader seconds after its first request.
-        let successor = self.newest_leader.borrow().map(|(vote, _)| vote).filter(|vote| *vote > metrics.vote);
+        let successor = self.leaders.newest.borrow().map(|(vote, _)| vote).filter(|vote| *vote > metrics.vote);
         let leader = successor.or(current_leader(&metrics))?;
-        if *self.lost_leader.borrow() == Some(leader) || *self.stalled.borrow() {
+        if *self.leaders.lost.borrow() == Some(leader) || *self.stalled.borrow() {
             return None;
         }
         let id = leader.leader_id.node_id;
         Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
     }
 
-    pub fn watch_state(self: &Arc<Quorum>) -> watch::Receiver<QuorumState> {
+    pub fn watch_state(self: &Arc<RaftNode>) -> watch::Receiver<QuorumState> {
         let sender = watch::Sender::new(self.state());
         let receiver = sender.subscribe();
-        let quorum = self.clone();
-        tokio::spawn(boxed(async move {
-            let mut metrics = quorum.metrics();
-            let mut stalled = quorum.watch_stalls();
-            let mut newest_leader = quorum.newest_leader.subscribe();
-            let mut lost_leader = quorum.lost_leader.subscribe();
+        let node = self.clone();
+        spawn(boxed(async move {
+            let mut metrics = node.metrics();
+            let mut stalled = node.watch_stalls();
+            let mut newest_leader = node.leaders.newest.subscribe();
+            let mut lost_leader = node.leaders.lost.subscribe();
             loop {
                 let changed = tokio::select! {
+                    biased;
                     changed = metrics.changed() => changed,
                     changed = stalled.changed() => changed,
                     changed = newest_leader.changed() => changed,
@@ -116,7 +141,7 @@ impl Quorum {
                 if changed.is_err() || sender.is_closed() {
                     return;
                 }
-                let state = quorum.state();
+                let state = node.state();
                 sender.send_if_modified(|before| {
                     let changed = *before != state;
                     *before = state;
@@ -126,7 +151,7 @@ impl Quorum {
                 match stopped {
                     None => {}
                     Some(Fatal::Stopped) => return,
-                    Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}. {RESTART}")),
+                    Some(fatal) => node.fail(format!("the metadata quorum stopped on this node: {fatal}. {RESTART}")),
                 }
             }
         }));

@@ -1,10 +1,14 @@
-//! The time after an outage in which the quorum may still fence brokers that it cannot reach.
+//! The time after an outage in which the quorum may still fence brokers that it cannot reach. The readiness
+//! probe fails meanwhile, so that Kubernetes evicts no other node.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use raftsman_net::tick::sleep_until_tick;
 use tokio::time::Instant;
 
-use super::Quorum;
+use crate::raft::Quorum;
 
 /// A normal election finishes sooner.
 const MIN_OUTAGE: Duration = Duration::from_secs(3);
@@ -39,7 +43,7 @@ impl Recovery {
         self.last_contact = Some(Contact { at: now, elections, recovery_ends_at });
     }
 
-    fn has_ended(&self, now: Instant) -> bool {
+    pub fn has_ended(&self, now: Instant) -> bool {
         self.contact_without_outage(now).is_some_and(|last| last.recovery_ends_at <= now)
     }
 
@@ -48,16 +52,12 @@ impl Recovery {
     }
 }
 
-impl Quorum {
-    /// Must be called about once a second.
-    pub fn track_recovery(&self) {
-        if self.has_leader() {
-            self.recovery.lock().record_contact(Instant::now(), self.elections.get());
+pub(super) async fn track_recovery(quorum: Arc<Quorum>, recovery: Arc<Mutex<Recovery>>) {
+    loop {
+        if quorum.verification.has_leader() {
+            recovery.lock().record_contact(Instant::now(), quorum.node.elections());
         }
-    }
-
-    pub fn has_recovered(&self) -> bool {
-        self.recovery.lock().has_ended(Instant::now())
+        sleep_until_tick(MIN_OUTAGE / 3).await;
     }
 }
 

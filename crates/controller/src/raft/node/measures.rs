@@ -1,6 +1,6 @@
 use raftsman_metadata::{MetadataEntry, MetadataRecord, RecoveryState};
 
-use super::Quorum;
+use super::RaftNode;
 
 /// This controller's Raft metrics.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub struct RaftMeasures {
     pub elections: u64,
 }
 
-impl Quorum {
+impl RaftNode {
     /// Returns the current Raft measurements, or `None` if Raft has stopped. Waits if the Raft task is busy.
     pub async fn measure(&self) -> Option<RaftMeasures> {
         let committed = self.raft.with_raft_state(|state| state.local_committed().map(|id| id.index)).await.ok()?;
@@ -24,13 +24,13 @@ impl Quorum {
             last_index: metrics.last_log_index.unwrap_or(0),
             committed_index: committed.unwrap_or(0),
             applied_index: metrics.last_applied.map_or(0, |id| id.index),
-            elections: self.elections.get(),
+            elections: self.elections(),
         })
     }
 }
 
 /// Counts the unclean partition leader elections in `entry`.
-pub(super) fn unclean_elections(entry: &MetadataEntry) -> u64 {
+pub(in crate::raft) fn unclean_elections(entry: &MetadataEntry) -> u64 {
     let is_unclean = |record: &&MetadataRecord| match record {
         MetadataRecord::ChangePartition(change) => {
             change.leader.flatten().is_some() && change.recovery_state == Some(RecoveryState::Recovering)

@@ -9,10 +9,10 @@ use std::io;
 
 use raftsman_rpc::raft::{self as pb, Comparison};
 
-use super::Quorum;
-use super::description::{ASK_TIMEOUT, Description};
-use super::log_report::LogReport;
+use super::Verification;
 use super::participation::Participation;
+use crate::raft::node::description::{ASK_TIMEOUT, Description};
+use crate::raft::node::log_report::LogReport;
 use crate::raft::types::LogId;
 use crate::raft::types::convert::{log_id_from_pb, log_id_to_pb};
 
@@ -39,14 +39,14 @@ fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb:
     }
 }
 
-impl Quorum {
+impl Verification {
     /// Returns the log id and checksum of the last applied entry, which other members use to detect diverged logs.
     fn checkpoint(&self) -> io::Result<Option<pb::Checkpoint>> {
-        let Some(applied) = self.metrics().borrow().last_applied else { return Ok(None) };
+        let Some(applied) = self.node.metrics().borrow().last_applied else { return Ok(None) };
         let log_id = Some(log_id_to_pb(&applied));
         let mut cached = self.last_checkpoint.lock();
         if cached.is_none_or(|cached| cached.log_id != log_id) {
-            let stored = self.log.checkpoint(applied.index)?.filter(|stored| stored.log_id == log_id);
+            let stored = self.node.log.checkpoint(applied.index)?.filter(|stored| stored.log_id == log_id);
             *cached = stored.or(Some(pb::Checkpoint { log_id, checksum: None }));
         }
         Ok(*cached)
@@ -55,7 +55,7 @@ impl Quorum {
     fn compare_with(&self, theirs: pb::Checkpoint) -> io::Result<Comparison> {
         let own = self.checkpoint()?;
         let stored = match theirs.log_id {
-            Some(log_id) if own != Some(theirs) => self.log.checkpoint(log_id.index)?,
+            Some(log_id) if own != Some(theirs) => self.node.log.checkpoint(log_id.index)?,
             _ => own,
         };
         Ok(compare(own.and_then(|own| own.log_id).as_ref().map(log_id_from_pb), stored, theirs))
@@ -63,16 +63,16 @@ impl Quorum {
 
     /// Builds a report on this member's log, including how the log compares with the requester's checkpoint `theirs`.
     pub(in crate::raft) fn log_report(&self, theirs: Option<pb::Checkpoint>) -> io::Result<pb::LogReport> {
-        let stored = self.metrics().borrow().membership_config.clone();
+        let stored = self.node.metrics().borrow().membership_config.clone();
         let mut report = pb::LogReport {
             process_id: self.process_id,
-            reformed_at_ms: self.identity.reformed_at_ms(),
-            leads: self.state().leads_in_term.is_some(),
+            reformed_at_ms: self.node.identity.reformed_at_ms(),
+            leads: self.node.state().leads_in_term.is_some(),
             abstains: matches!(self.participation(), Participation::Outdated { newest: None }),
-            last_log_id: self.log_end().as_ref().map(log_id_to_pb),
+            last_log_id: self.node.log_end().as_ref().map(log_id_to_pb),
             voters: stored.membership().voter_ids().collect(),
             learners: stored.membership().non_write_voter_ids().collect(),
-            acknowledged: self.acknowledgements.to_pb(),
+            acknowledged: self.node.acknowledgements.to_pb(),
             ..Default::default()
         };
         if let Some(theirs) = theirs {
@@ -82,19 +82,14 @@ impl Quorum {
         Ok(report)
     }
 
-    /// Returns the id of the last entry, whether it is still in the log or only in the snapshot.
-    pub(in crate::raft) fn log_end(&self) -> Option<LogId> {
-        self.last_log_id().max(self.metrics().borrow().last_applied)
-    }
-
     /// Like `describe`, but also checks for diverged logs. Each peer checks this controller's last committed entry, and
     /// this controller checks each peer's.
     pub(in crate::raft) async fn describe_and_compare(
         &self,
         addresses: BTreeSet<String>,
     ) -> io::Result<Vec<Description>> {
-        let limit = self.with_distance(ASK_TIMEOUT);
-        let mut responses = Description::collect(&self.peers, addresses, self.checkpoint()?, limit).await;
+        let limit = self.node.timeouts.extend(ASK_TIMEOUT);
+        let mut responses = Description::collect(&self.node.peers, addresses, self.checkpoint()?, limit).await;
         for LogReport { committed, comparison, .. } in responses.iter_mut().map(|response| &mut response.log) {
             if committed.map(|theirs| self.compare_with(theirs)).transpose()? == Some(Comparison::Diverged) {
                 *comparison = Comparison::Diverged;

@@ -35,7 +35,7 @@ pub(in crate::raft) fn awaits_promotion(
 
 /// Decides whether to promote or remove a learner that awaits promotion, and returns the membership change, if any.
 /// `alive` holds the members that respond.
-pub(super) fn change_for_learner(
+pub(in crate::raft) fn change_for_learner(
     membership: &Membership,
     learner: RaftId,
     has_caught_up: bool,
