@@ -66,7 +66,7 @@ fn rewind_and_export(nodes: usize) {
     (1..=nodes).for_each(|node| drop(new.wait_for_output("quarantine list", &format!("orders 0 {node} truncated"))));
 
     let count = |flags: &str| new.run(&format!("quarantine export {flags}")).lines().count();
-    assert_eq!([count("emptied"), count("orders --uncommitted")], [1, 5]);
+    assert_eq!([count("emptied --since -1h"), count("orders --uncommitted")], [1, 5]);
     let file = tempfile::NamedTempFile::new().expect("a file can be created");
     std::fs::write(&file, new.run("quarantine export orders")).expect("the file is writable");
     assert!(

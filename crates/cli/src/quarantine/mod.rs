@@ -14,8 +14,8 @@ use raftsman_schemas::readable::timestamp_text;
 use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::dialog::Format;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::parse_datetime;
 use raftsman_tools::output::{complain, say};
+use raftsman_tools::short::time_or_age_ms;
 use raftsman_types::StableSort;
 use serde_json::{Value, json};
 
@@ -67,16 +67,12 @@ struct Filter {
     /// Only these brokers, separated by commas.
     #[arg(long = "node", value_name = "ID", value_delimiter = ',')]
     nodes: Vec<i32>,
-    /// Only data that was quarantined at or after this time, which is UTC unless it ends with a zone.
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    /// Only data that was quarantined at or after this time, which is UTC unless it ends with a zone, or an age such as -1h.
+    #[arg(long, value_name = "TIME", value_parser = time_or_age_ms, allow_hyphen_values = true)]
     since: Option<i64>,
     /// Only data that was quarantined before this time.
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, value_name = "TIME", value_parser = time_or_age_ms, allow_hyphen_values = true)]
     until: Option<i64>,
-}
-
-fn time(text: &str) -> Result<i64, &'static str> {
-    parse_datetime(text).ok_or("expected a time like 2026-05-17T08:30:00")
 }
 
 struct Entry {
