@@ -24,13 +24,11 @@ pub struct Rows {
 
 impl Rows {
     pub fn of(input: &Input, delimiter: u8, has_quotes: bool) -> Result<Rows, String> {
-        let quoted_cell = || {
-            Regex::new(&format!(r#"(^|\x{delimiter:02x}) *("(?:[^"]|"")*(?:"|$)) *"#)).expect("the pattern is valid")
-        };
         let text = Decoded {
             lines: input.open().and_then(Lines::new).map_err(unreadable)?,
             delimiter: delimiter.into(),
-            quoted_cell: (has_quotes && delimiter != b' ').then(quoted_cell),
+            has_quotes,
+            quoted_cell: None,
             row: io::Cursor::default(),
             first_line: 0,
             is_padded: false,
@@ -93,6 +91,8 @@ pub fn named_delimiter(line: &str) -> Option<&[u8]> {
 struct Decoded {
     lines: Lines<Box<dyn BufRead>>,
     delimiter: char,
+    has_quotes: bool,
+    /// Compiled on first use, because few files need it.
     quoted_cell: Option<Regex>,
     /// The text of the current row.
     row: io::Cursor<String>,
@@ -123,7 +123,13 @@ impl Decoded {
 
     /// In `"Ann", "Oslo"`, the parser would take the second pair of quotes for text.
     fn remove_padding(&mut self, line: String) -> String {
-        let Some(quoted_cell) = self.quoted_cell.as_ref().filter(|_| line.contains(" \"")) else { return line };
+        if !self.has_quotes || self.delimiter == ' ' || !line.contains(" \"") {
+            return line;
+        }
+        let quoted_cell = self.quoted_cell.get_or_insert_with(|| {
+            let pattern = format!(r#"(^|\x{:02x}) *("(?:[^"]|"")*(?:"|$)) *"#, u32::from(self.delimiter));
+            Regex::new(&pattern).expect("the pattern is valid")
+        });
         let unpadded = quoted_cell.replace_all(&line, |cell: &Captures<'_>| {
             let rest = &line[cell.get(0).map_or(0, |all| all.end())..];
             let is_whole = rest.is_empty() || rest.starts_with([self.delimiter, '\r', '\n']);
