@@ -12,12 +12,12 @@ use raftsman_types::MonotonicTime;
 
 use crate::clock::monotonic_time;
 
-/// Timeouts are multiplied by the square of the mean lateness in these units. A request waits for the CPU many times, so
+/// Timeouts are multiplied by the mean square of the lateness in these units. A request waits for the CPU many times, so
 /// under a CPU quota it can take seconds although no timer is later than the quota's period of 100 ms.
-const UNIT: Duration = Duration::from_millis(28);
+const UNIT: Duration = Duration::from_millis(24);
 const MAX_SLOWDOWN: u32 = 10;
 /// Limits the effect of one blocked thread on the mean.
-const MAX_SAMPLE: Duration = Duration::from_millis(400);
+const MAX_SAMPLE: Duration = Duration::from_millis(120);
 const WINDOW: Duration = Duration::from_millis(400);
 const LOG_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -42,19 +42,18 @@ pub(crate) fn record_lateness(sample: Duration) {
     SLOWDOWN.store(slowdown, Ordering::Relaxed);
     if slowdown > 1 && now >= lateness.next_log {
         lateness.next_log = now + LOG_INTERVAL;
-        let late = lateness.sustained;
         drop(guard);
-        tracing::info!("this process is short of CPU, and its timers fire {late:.0?} late: extending its timeouts");
+        tracing::info!("this process is short of CPU, and its timers fire late: extending its timeouts");
     }
 }
 
 #[derive(Default)]
 struct Lateness {
     window_ends: MonotonicTime,
-    sum: Duration,
+    sum: f64,
     count: u32,
-    previous_mean: Duration,
-    sustained: Duration,
+    previous_mean: f64,
+    sustained: f64,
     next_log: MonotonicTime,
 }
 
@@ -63,14 +62,14 @@ impl Lateness {
     /// falls gradually, because load comes in bursts.
     fn record(&mut self, now: MonotonicTime, sample: Duration) -> u32 {
         if now >= self.window_ends {
-            let mean = std::mem::take(&mut self.sum) / std::mem::take(&mut self.count).max(1);
-            self.sustained = mean.min(self.previous_mean).max(self.sustained * 9 / 10);
+            let mean = std::mem::take(&mut self.sum) / f64::from(std::mem::take(&mut self.count).max(1));
+            self.sustained = mean.min(self.previous_mean).max(self.sustained * 0.95);
             self.previous_mean = mean;
             self.window_ends = now + WINDOW;
         }
-        self.sum += sample.min(MAX_SAMPLE);
+        self.sum += sample.min(MAX_SAMPLE).div_duration_f64(UNIT).powi(2);
         self.count += 1;
-        (self.sustained.div_duration_f64(UNIT).powi(2) as u32).clamp(1, MAX_SLOWDOWN)
+        (self.sustained as u32).clamp(1, MAX_SLOWDOWN)
     }
 }
 
@@ -93,9 +92,9 @@ mod tests {
         assert_eq!(after(50, 30), [1; 50]);
         assert_eq!(after(1, 60_000), [1]);
         assert_eq!(after(50, 1), [1; 50], "a single pause");
-        assert_eq!(after(12, 65)[11], 5);
+        assert_eq!(after(12, 56)[11], 5);
         assert_eq!(after(4, 5000)[3], MAX_SLOWDOWN);
-        let recovery = after(100, 0);
-        assert_eq!([recovery[10], recovery[99]], [MAX_SLOWDOWN, 1]);
+        let recovery = after(250, 0);
+        assert_eq!([recovery[10], recovery[249]], [MAX_SLOWDOWN, 1]);
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::ResponseFuture;
+use raftsman_net::overload::extend;
 use raftsman_replica::{Certainty, ReplicaManager};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
@@ -67,7 +68,7 @@ impl Redirect {
             state.replicas.wait_for_contact(false).await;
             let follow_leadership = async {
                 loop {
-                    sleep(GRACE).await;
+                    sleep(extend(GRACE)).await;
                     state.redirect.set(assess(&state, &may_have_controller).await);
                 }
             };
