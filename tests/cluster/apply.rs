@@ -171,6 +171,11 @@ quotas: [{user: TEAM, config: {producer_byte_rate: 1MiB}}]";
     let part = run("export --topics shop-.* --principals shop").expect(0, "producer_byte_rate: 1048576");
     assert!(part.contains("name: shop-log") && part.contains("User:shop") && !part.contains("bank"), "{part}");
     raftsman(&cluster.access(), "apply -", &part).expect(0, "No changes");
+    raftsman(&cluster.access(), "apply - --prune --allow-access-loss", &part).expect(1, "is a filtered export");
+    raftsman(&cluster.access(), &format!("apply - {}/more/bank.YML --prune --dry-run", teams.display()), &part)
+        .expect(3, "1 change planned");
+    std::os::unix::fs::symlink("missing", teams.join("unmounted")).unwrap();
+    run("apply DIR --prune").expect(1, "unmounted");
     assert!(!run("export --only topics --exclude-topics shop-.*").expect(0, "bank-log").contains("shop"));
     run("export --topics shop-*").expect(1, "--topics matches nothing");
 }

@@ -10,7 +10,7 @@ use raftsman_types::{CollectMap, listed};
 use super::filter::Filter;
 use super::read::{Reader, choose_broker};
 use super::render::render;
-use super::spec::{Spec, Subject, Topic};
+use super::spec::{PARTIAL_KEY, Spec, Subject, Topic};
 use super::state::{State, TopicState};
 use super::values::is_throttle;
 use crate::addressing::ClusterArguments;
@@ -81,7 +81,12 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     if spec == Spec::default() || (arguments.filter.selects_names() && !spec.has_entries()) {
         return Err(Failure::Message("No section could be exported.".to_owned()));
     }
-    let text = String::from_iter(gaps.iter().map(|gap| format!("# Incomplete: {gap}\n"))) + &render(&spec);
+    let mut text = String::from_iter(gaps.iter().map(|gap| format!("# Incomplete: {gap}\n")));
+    // `--prune` does not apply to topics.
+    if !(arguments.filter.groups.is_empty() && arguments.filter.principals.is_empty()) {
+        text.extend([PARTIAL_KEY, ": true\n"]);
+    }
+    text.push_str(&render(&spec));
     let mut output = stdout().lock();
     output.write_all(text.as_bytes()).and_then(|()| output.flush()).map_err(Failure::output)?;
     Ok(ExitCode::SUCCESS)

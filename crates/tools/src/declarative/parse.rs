@@ -7,7 +7,9 @@ use raftsman_metadata::{Acl, Operation, PatternType, Permission, Resource, Resou
 use raftsman_settings::syntax::{elements, similar};
 use raftsman_types::validate_topic_name;
 
-use super::spec::{ENTITY_TYPES, Lines, Settings, Spec, Subject, Topic, is_internal, operation_name, resource_key};
+use super::spec::{
+    ENTITY_TYPES, Lines, PARTIAL_KEY, Settings, Spec, Subject, Topic, is_internal, operation_name, resource_key,
+};
 use super::values::{Scope, boolean, integer, normalize_entity};
 use super::yaml::{Member, Mistake, Value, load, mistake};
 
@@ -24,6 +26,9 @@ pub fn parse(text: &str) -> Result<(Spec, Lines), Vec<Mistake>> {
         match &document.value {
             Value::Null => {}
             Value::Map(members) => {
+                if let Some(mark) = members.iter().find(|member| &*member.key == PARTIAL_KEY) {
+                    file.lines.partial = Some(mark.line);
+                }
                 let sections = members.iter().filter(|member| !member.key.starts_with(IGNORED_PREFIX));
                 sections.for_each(|section| file.add_section(section));
             }

@@ -238,7 +238,7 @@ impl Plan {
     fn remove_acls<'a>(&mut self, spec: &Spec, omitted: impl Iterator<Item = &'a Acl>, prunes: bool) {
         let mut principals = BTreeSet::new();
         principals.extend(spec.acls.iter().flatten().map(|acl| &acl.principal));
-        let resources = named_resources(spec);
+        let resources = owned_resources(spec);
         let mut others = 0;
         for acl in omitted {
             let subject = Subject::Acl(acl.clone());
@@ -246,8 +246,8 @@ impl Plan {
             let is_shared = &*acl.principal == ANY_USER && acl.permission == Permission::Deny;
             if !prunes && !principals.contains(&acl.principal) {
                 others += 1;
-            } else if !prunes && is_shared && !resources.contains(&(acl.resource_type, &*acl.name)) {
-                self.warnings.push(format!("keeping {subject}, because the file does not name that resource"));
+            } else if !prunes && is_shared && !resources.contains(&(acl.resource_type, acl.pattern_type, &*acl.name)) {
+                self.warnings.push(format!("keeping {subject}, which may be another team's; see --prune"));
             } else {
                 self.changes.push(Change { subject, action: Action::DeleteAcl, risk: Some(risk::of_removed_acl(acl)) });
             }
@@ -259,11 +259,14 @@ impl Plan {
     }
 }
 
-fn named_resources(spec: &Spec) -> BTreeSet<(ResourceType, &str)> {
+/// An ACL for a single user is no sign of ownership, because teams read each other's topics.
+fn owned_resources(spec: &Spec) -> BTreeSet<(ResourceType, PatternType, &str)> {
+    let shared = spec.acls.iter().flatten().filter(|acl| &*acl.principal == ANY_USER);
+    let literal = PatternType::Literal;
     let mut resources = BTreeSet::new();
-    resources.extend(spec.acls.iter().flatten().map(|acl| (acl.resource_type, &*acl.name)));
-    resources.extend(spec.topics.iter().flatten().map(|(name, _)| (ResourceType::Topic, name.as_str())));
-    resources.extend(spec.groups.iter().flatten().map(|(name, _)| (ResourceType::Group, name.as_str())));
+    resources.extend(shared.map(|acl| (acl.resource_type, acl.pattern_type, &*acl.name)));
+    resources.extend(spec.topics.iter().flatten().map(|(name, _)| (ResourceType::Topic, literal, name.as_str())));
+    resources.extend(spec.groups.iter().flatten().map(|(name, _)| (ResourceType::Group, literal, name.as_str())));
     resources
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use raftsman_metadata::{Acl, PatternType, Permission, ResourceType};
-use raftsman_settings::{Guard, topic};
+use raftsman_settings::{Guard, group, topic};
 
 use super::state::Config;
-use super::values::Scope;
+use super::values::{Scope, integer};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flag {
@@ -42,21 +42,29 @@ pub fn of_setting(scope: Scope, name: &str, present: &Config, wanted: Option<&st
     let key = scope.key(name)?;
     let (danger, reason) = match key.handling.guard {
         Guard::Records(danger, reason) => (danger, reason),
-        Guard::Jobs(danger, reason) if may_have_waiting_jobs(scope, present) => (danger, reason),
+        Guard::Jobs(danger, reason) if may_have_waiting_jobs(scope, name, present) => (danger, reason),
         Guard::Jobs(..) | Guard::Never => return None,
     };
     // Brokers do not describe an unlisted setting while it has its default.
     let built_in = key.default.filter(|_| key.synonyms.is_empty());
-    let default = present.defaults.get(name).map(String::as_str).or(built_in);
+    let mut default = present.defaults.get(name).map(String::as_str).or(built_in);
+    if name == group::SHARE_RETRY_BACKOFF_MAX_MS.name() {
+        // Unlike an override, the default maximum does not shorten the first wait.
+        let first_wait = present.overrides.get(group::SHARE_RETRY_BACKOFF_MS.name()).map(String::as_str);
+        default = default.into_iter().chain(first_wait).max_by_key(|ms| integer(ms));
+    }
     let before = present.overrides.get(name).map(String::as_str).or(default);
     danger.is_in_change(before, wanted.or(default)).then_some(Risk { flag: Flag::DataLoss, reason })
 }
 
-/// Jobs wait only because of overrides, so a new queue needs no flag.
-fn may_have_waiting_jobs(scope: Scope, present: &Config) -> bool {
+/// Jobs wait only because of overrides, so giving a queue a further setting needs no flag.
+fn may_have_waiting_jobs(scope: Scope, name: &str, present: &Config) -> bool {
     match scope {
         Scope::Topic => topic::DELIVERY_DELAY_MS.set_in(&present.overrides).is_some_and(|ms| ms >= 0),
-        Scope::Group => !present.overrides.is_empty(),
+        Scope::Group if name == group::SHARE_RETRY_BACKOFF_MAX_MS.name() => {
+            group::SHARE_RETRY_BACKOFF_MS.set_in(&present.overrides).is_some_and(|ms| ms > 0)
+        }
+        Scope::Group => present.overrides.contains_key(name),
         Scope::Quota => false,
     }
 }

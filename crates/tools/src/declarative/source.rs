@@ -73,6 +73,11 @@ impl Source {
             )));
         }
         let mut errors = Vec::new();
+        if let [(file, Lines { partial: Some(line), .. })] = &self.files[..] {
+            let message = "this is a filtered export, so --prune would remove what other teams have. Omit --prune, \
+                           or apply all files together. If the file describes the whole cluster, remove this line";
+            errors.push((Some((file.clone(), *line)), message.to_owned()));
+        }
         for (file, lines) in &self.files {
             for (name, line) in &lines.blank_sections {
                 let message =
@@ -126,7 +131,8 @@ fn files_below(directory: &Path, visited: &mut BTreeSet<PathBuf>) -> Result<Vec<
     names.retain(|name| !name.as_encoded_bytes().starts_with(b"."));
     names.stable_sort();
     for path in names.iter().map(|name| directory.join(name)) {
-        if path.is_dir() {
+        // A dangling link may stand for a team's directory, whose entries `--prune` would then remove.
+        if path.metadata().map_err(Failure::system(format!("cannot read {}", path.display())))?.is_dir() {
             files.extend(files_below(&path, visited)?);
         } else if path.extension().is_some_and(|it| EXTENSIONS.iter().any(|known| it.eq_ignore_ascii_case(known))) {
             files.push(path);

@@ -14,6 +14,9 @@ pub const ENTITY_TYPES: [&str; 3] = ["user", "client-id", "ip"];
 
 pub const ANY_USER: &str = "User:*";
 
+/// The top-level key that marks a filtered export. Release 0.4.0 ignores it, because of its prefix.
+pub const PARTIAL_KEY: &str = "x-raftsman-partial";
+
 /// Normalized values by name.
 pub type Settings = BTreeMap<String, String>;
 
@@ -117,6 +120,8 @@ pub struct Lines {
     pub keys: BTreeMap<(Subject, String), usize>,
     /// The sections that `--prune` applies to whose key has no list, as after their last entry was removed.
     pub blank_sections: BTreeMap<&'static str, usize>,
+    /// The line of [`PARTIAL_KEY`].
+    pub partial: Option<usize>,
 }
 
 impl Lines {

@@ -49,6 +49,7 @@ impl Scope {
             return match rate {
                 Some(rate) => Ok(rate.to_string()),
                 None if name.ends_with("_byte_rate") => units::bytes_per_second(value)
+                    .filter(|_| !may_group_thousands(value))
                     .map(|rate| rate.to_string())
                     .ok_or("a number above 0, or a rate such as 10MB"),
                 None => Err("a number above 0, without a unit"),
@@ -92,16 +93,22 @@ impl Scope {
 
 /// Converts a duration or size to the unit with which the setting's name ends.
 fn with_unit(name: &str, value: &str) -> Result<i64, &'static str> {
+    let may_mean_months = value.split(|it: char| !it.is_alphabetic()).any(|unit| unit == "M");
     match name.rsplit('.').next() {
-        // `6M` may mean months.
         Some("ms") => age_ms(&value.to_ascii_lowercase())
-            .filter(|ms| *ms < MAX_EXACT_INTEGER && !value.ends_with('M'))
+            .filter(|ms| *ms < MAX_EXACT_INTEGER && !may_mean_months && !may_group_thousands(value))
             .ok_or("an integer, or a duration such as 30s, 5min, 12h or 7d"),
         Some("bytes") => units::bytes(value)
-            .filter(|_| value.ends_with(char::is_alphabetic))
+            .filter(|_| value.ends_with(char::is_alphabetic) && !may_group_thousands(value))
             .ok_or("an integer, or a size such as 500MB or 1GiB"),
         _ => Err("an integer of at most 64 bits, without a unit"),
     }
+}
+
+/// `1.500MB` may mean 1500 MB.
+fn may_group_thousands(value: &str) -> bool {
+    let has_three_digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count() == 3;
+    value.split_once('.').is_some_and(|(whole, rest)| whole != "0" && has_three_digits(rest))
 }
 
 fn sorted(mut elements: Vec<String>) -> String {

@@ -253,6 +253,8 @@ fn new_topics_are_batched_by_number_and_by_partitions() {
 
 #[test]
 fn changes_that_release_or_reorder_jobs_need_the_flag() {
+    let backoff =
+        |first: &str, max: &str| format!("share.retry.backoff.ms: {first}, share.retry.backoff.max.ms: {max}");
     let delayed = |kind: &str| format!("delivery.delay.ms: 0, message.timestamp.type: {kind}");
     for (section, before, after, needs_flag) in [
         ("topics", "delivery.delay.ms: 0", "", true),
@@ -267,7 +269,14 @@ fn changes_that_release_or_reorder_jobs_need_the_flag() {
         ("groups", "share.delivery.order: none", "", false),
         ("groups", "share.isolation.level: read_committed", "", true),
         ("groups", "share.retry.backoff.ms: 5s", "", true),
-        ("groups", "share.retry.backoff.max.ms: 1h", "", true),
+        ("groups", "share.retry.backoff.max.ms: 1h", "", false),
+        ("groups", &backoff("5s", "1h"), "share.retry.backoff.ms: 5s", true),
+        ("groups", &backoff("2h", "1h"), "share.retry.backoff.ms: 2h", false),
+        ("groups", "share.retry.backoff.ms: 1h", &backoff("1h", "6m"), true),
+        ("groups", "share.retry.backoff.ms: 5s", &backoff("5s", "6m"), false),
+        ("groups", "share.retry.backoff.ms: 5s", &backoff("5s", "1m"), true),
+        ("groups", "share.retry.backoff.ms: 0", &backoff("0", "1m"), false),
+        ("groups", "share.delivery.order: key", "share.delivery.order: key, share.record.lock.duration.ms: 15s", false),
         ("groups", "share.delivery.order: key", "share.delivery.order: key, share.retry.backoff.ms: 5s", false),
         ("groups", "share.record.lock.duration.ms: 5m", "share.record.lock.duration.ms: 1m", true),
         ("groups", "", "share.record.lock.duration.ms: 15s", false),
@@ -279,10 +288,13 @@ fn changes_that_release_or_reorder_jobs_need_the_flag() {
 }
 
 #[test]
-fn a_deny_for_everyone_belongs_to_the_file_that_names_its_resource() {
+fn a_deny_for_everyone_belongs_to_the_file_that_declares_its_resource() {
     let deny = |topic| format!("acls: [{{principal: 'User:*', topic: {topic}, permission: deny, operations: Read}}]");
     let state = cluster(&deny("a"));
     assert_eq!(flags(&deny("b"), &state), [Some(Flag::NewDenies)]);
+    assert_eq!(flags(&deny("a, pattern: prefixed"), &state), [Some(Flag::NewDenies)]);
+    let reader = format!("{}\n---\nacls: [{{principal: 'User:b', topic: a, operations: Read}}]", deny("b"));
+    assert!(printed(&reader, &state, false).contains("WARN keeping ACL deny User:* Read on topic a"));
     let removal = "- ACL deny User:* Read on topic a  [--allow-access-loss";
     assert!(printed(&deny("b"), &state, true).contains(removal));
     assert!(printed(&format!("topics: [{{name: a}}]\n{}", deny("b")), &state, false).contains(removal));
