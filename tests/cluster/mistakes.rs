@@ -174,6 +174,10 @@ fn the_check_rejects_settings_that_contradict_the_data_of_a_running_node() {
     std::fs::copy(node.data().join("meta.properties"), copy.join("meta.properties")).unwrap();
     check(&[&format!("log.dirs={},copy", node.data().display())], false, "one is a copy of the other");
     check(&["log.dirs=copy"], false, "has no metadata log");
+    for emptied in ["store/blobs", "snapshots"] {
+        std::fs::create_dir_all(copy.join("__cluster_metadata-0").join(emptied)).unwrap();
+    }
+    check(&["log.dirs=copy"], false, "has no metadata log");
 }
 
 #[test]

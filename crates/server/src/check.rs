@@ -7,7 +7,7 @@ use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::node;
 use rustix::fs::{Access, access};
 
-use crate::directories::{Directories, has_metadata_log, used_directories};
+use crate::directories::{Directories, lacks_metadata, used_directories};
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
@@ -45,7 +45,7 @@ pub fn check_machine(config: &ServerConfig) -> Result<Vec<Warning>, StartError> 
     let mut warnings = Vec::new();
     if is_takeover {
         warnings.push("the data is Kafka's, so a start takes it over: run `raftsman takeover --check`".to_owned());
-    } else if let Some(path) = metadata_log_dir.filter(|path| has_metadata_log(path) == Some(false))
+    } else if let Some(path) = metadata_log_dir.filter(|path| lacks_metadata(path))
         && let Some(evidence) = directories.earlier_life()
     {
         let problem = format!(

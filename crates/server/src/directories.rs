@@ -408,8 +408,16 @@ pub(crate) fn used_directories(config: &ServerConfig) -> Result<(&[PathBuf], Opt
 }
 
 /// `None` if the directory cannot be read.
-pub(crate) fn has_metadata_log(path: &Path) -> Option<bool> {
+fn has_metadata_log(path: &Path) -> Option<bool> {
     path.join(METADATA_DIRECTORY).join(METADATA_DIRECTORIES[0]).try_exists().ok()
+}
+
+/// Also true if the metadata log's directories have lost all their files, as a cleaner of `/tmp` leaves them.
+pub(crate) fn lacks_metadata(path: &Path) -> bool {
+    let is_directory = |entry: std::io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.path().is_dir());
+    let is_empty =
+        |name| path.join(METADATA_DIRECTORY).join(name).read_dir().is_ok_and(|mut files| files.all(is_directory));
+    has_metadata_log(path) == Some(false) || METADATA_DIRECTORIES.into_iter().all(is_empty)
 }
 
 /// Rejects a metadata directory without a metadata log if a log directory has one, as after reordering
