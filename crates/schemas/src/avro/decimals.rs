@@ -31,12 +31,11 @@ impl Decimals {
             Logical::BigDecimal => bytes.first().is_some_and(|it| it % 2 == 0 && usize::from(it / 2) + 1 < bytes.len()),
             _ => return,
         };
-        let is_typed = looks_typed(text);
-        self.has_bytes |= !is_typed;
+        self.has_bytes |= is_binary(text);
         self.has_scale |= matches!(logical, Logical::Decimal { scale, .. } if has_scale(text, scale));
         for (first, applies) in [
             (&mut self.invalid, !is_valid),
-            (&mut self.like_an_amount, is_typed),
+            (&mut self.like_an_amount, looks_typed(text)),
             (&mut self.with_mark, has_mark(bytes)),
         ] {
             if applies {
@@ -44,6 +43,11 @@ impl Decimals {
             }
         }
     }
+}
+
+/// Whether the text has a character that nobody types, even in a placeholder such as `néant`.
+pub(super) fn is_binary(text: &str) -> bool {
+    text.contains(|c: char| c == '\u{ff}' || (c.is_control() && !c.is_whitespace()))
 }
 
 /// Whether the Latin-1 text is an amount such as `12.5` or `$1,250.00`.

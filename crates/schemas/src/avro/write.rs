@@ -3,7 +3,7 @@
 
 use raftsman_types::listed;
 
-use super::decimals::Decimals;
+use super::decimals::{Decimals, is_binary};
 use super::fault::{Fault, MAX_LISTED, quote, summary};
 use super::model::{Kind, Model, Record, TypeId, Union};
 use super::text;
@@ -306,9 +306,7 @@ fn is_raw(logical: Logical, kind: &Kind, text: &str) -> bool {
         (Logical::Uuid, Kind::Fixed(size)) => {
             text.chars().count() == *size && text.contains(|c: char| !c.is_ascii_hexdigit() && c != '-')
         }
-        (_, Kind::Bytes | Kind::Fixed(_)) => {
-            text.contains(|c: char| c == '\u{ff}' || (c.is_control() && !c.is_whitespace()))
-        }
+        (_, Kind::Bytes | Kind::Fixed(_)) => is_binary(text),
         _ => false,
     }
 }

@@ -168,12 +168,15 @@ fn every_interface_stores_the_same_amount_or_none() {
         for given in ["[12.5]", "['12.50']", "[{'bytes':12.5}]", r"[{'bytes':'\u0004â'}]"] {
             assert_eq!(store(given, notation).as_deref(), Ok("[12.50]"), "{given} {notation:?}");
         }
-        assert_eq!(store("['Né']", notation).as_deref(), Ok("[202.01]"));
         for (given, reason) in
             [("[12.505]", "decimal places"), ("['12,50']", "such as 12.50"), (r"['\u0004abcde']", "precision")]
         {
             assert!(store(given, notation).unwrap_err().contains(reason), "{given} {notation:?}");
         }
+    }
+    assert_eq!(store("['Né']", LikelyStandard).as_deref(), Ok("[202.01]"));
+    for placeholder in ["['néa']", "['½']", r"['\u00a0']", r"['\t']"] {
+        assert!(store(placeholder, LikelyReadable).is_err(), "{placeholder}");
     }
     for given in ["['12.5']", "['9.99']", "['1,5']"] {
         assert!(store(given, LikelyStandard).unwrap_err().contains("Send a JSON number"), "{given}");
