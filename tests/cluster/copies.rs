@@ -130,6 +130,44 @@ fn random_records_mean_the_same_in_another_cluster() {
     }
     an_edit_keeps_its_protobuf_message(&source, &target);
     a_copy_gets_the_id_of_its_subject_or_stops(&source, &target);
+    only_a_copy_within_a_cluster_needs_no_registry(&source, &target);
+}
+
+fn only_a_copy_within_a_cluster_needs_no_registry(source: &TemporaryCluster, target: &TemporaryCluster) {
+    output(source, r#"echo '{"n": 1}' | raftsman produce json"#);
+    let line = consume(source, "json", "--from -1")[0].to_string();
+    for (cluster, code, printed) in [(source, 0, "Produced 1 record"), (target, 1, "may not mean the same")] {
+        save(cluster, "lines", &line);
+        check(
+            cluster,
+            &[("raftsman produce json --records lines --registry http://$KAFKA_BOOTSTRAP_SERVERS", code, printed)],
+        );
+    }
+}
+
+#[test]
+fn a_copy_does_not_become_another_type_with_the_same_fields() {
+    let [source, target] = [(); 2].map(|()| start("--topic avro:1 --topic proto:1 --topic json:1"));
+    let swapped = PROTO.replace("Refunded", "Paid").replacen("Paid", "Refunded", 1);
+    for (cluster, name, proto, json) in [
+        (&source, "Deposit", PROTO, ("json-value", "a.json", r#"{"type": "object"}"#)),
+        (&target, "Withdrawal", &swapped, ("stock-value", "a.json", r#"{"type": "object", "required": ["sku"]}"#)),
+    ] {
+        register(cluster, &[("avro-value", "a.avsc", &avro(name, &["n"])), ("proto-value", "a.proto", proto), json]);
+    }
+    for topic in ["avro", "proto", "json"] {
+        output(&source, &format!(r#"echo '{{"n": 5}}' | raftsman produce {topic}"#));
+        save(&target, topic, &consume(&source, topic, "")[0].to_string());
+    }
+    check(
+        &target,
+        &[
+            ("raftsman produce avro --records avro", 1, "from Deposit to Withdrawal"),
+            ("sed 's/:5}/:6}/' avro | raftsman produce avro --records", 0, "from Deposit to Withdrawal"),
+            ("raftsman produce proto --records proto; raftsman consume proto --json", 0, r#""value_type":"Paid""#),
+            ("raftsman produce json --records json", 1, "names another schema"),
+        ],
+    );
 }
 
 fn an_edit_keeps_its_protobuf_message(source: &TemporaryCluster, target: &TemporaryCluster) {

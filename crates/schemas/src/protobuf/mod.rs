@@ -60,6 +60,10 @@ impl ProtobufSchema {
         encode::payload(&self.types, &indexes, json)
     }
 
+    pub fn has_message(&self, name: &str) -> bool {
+        self.types.indexes_of(name).is_some()
+    }
+
     /// [`Dialect::decode`]. `shows_zeros` adds the fields whose zero or empty value a payload leaves out.
     pub fn to_json(&self, payload: &[u8], shows_zeros: bool) -> Result<String, InvalidPayload> {
         self.decode_as(payload, shows_zeros, Notation::Standard)

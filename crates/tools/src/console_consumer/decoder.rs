@@ -80,14 +80,11 @@ impl Decoder {
         Ok(self.schemas[&(near.clone(), id)].as_ref().ok())
     }
 
-    /// The name of a fetched part's Protobuf message, unless it is the first of its schema.
-    pub fn later_message(&self, record: &ConsumerRecord, part: Part) -> Option<String> {
+    /// The name of a fetched part's Avro type or Protobuf message, or the title of its JSON Schema.
+    pub fn type_name(&self, record: &ConsumerRecord, part: Part) -> Option<String> {
         let framed = framed(record, part)?.ok()?;
-        let Ok(schema @ Schema::Protobuf(_)) = self.schemas.get(&(topic_subject(&record.topic, part), framed.id))?
-        else {
-            return None;
-        };
-        schema.record_name(&framed.payload()).filter(|_| framed.bytes().next() != Some(0))
+        let schema = self.schemas.get(&(topic_subject(&record.topic, part), framed.id))?.as_ref().ok()?;
+        schema.record_name(&framed.payload())
     }
 
     fn limit_cache(&mut self) {

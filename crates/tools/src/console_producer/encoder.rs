@@ -77,14 +77,15 @@ impl Encoder {
         }
     }
 
-    /// `None` if the part has no schema. Only a Protobuf schema uses `message`.
+    /// `None` if the part has no schema. Only a Protobuf schema that has the `message` uses it.
     pub async fn encode_part(
         &mut self,
         part: Part,
         text: &[u8],
         message: Option<&str>,
     ) -> Result<Option<Bytes>, Failure> {
-        let message = message.filter(|_| matches!(self.schema(part), Some((_, Schema::Protobuf(_)))));
+        let message =
+            message.filter(|name| matches!(self.schema(part), Some((_, Schema::Protobuf(it))) if it.has_message(name)));
         let encoder = match (part, &mut self.key, &mut self.value) {
             (Part::Key, Keys::WithSchema(key), _) => &mut **key,
             (Part::Value, _, Some(value)) => value,

@@ -2,16 +2,18 @@
 //! Unlike a copy of the bytes, a layout does not reveal a field that the user removes.
 //!
 //! In a layout, each name and scalar is replaced by its position in the JSON with sorted members, or by `_` for the
-//! next position. An unusual spelling follows. The layout of `{"b": 1.50, "a": "\u00e4"}` is `{2: _.2, 0: _u}`.
+//! next position. An unusual spelling follows. The layout of `{"b": 1.50, "a": "\u00e4"}` is `{2: _.2, 0: _u}`,
+//! followed by a short hash of the names, because a renamed member changes the positions.
 
 use std::ops::Range;
 
+use raftsman_records::crc32;
 use raftsman_schemas::MAX_PAYLOAD_DEPTH;
 use raftsman_schemas::readable::fields::{items, members};
 use raftsman_types::StableSort;
 use serde_json::Value;
 
-use super::json_numbers::{is_same, spell};
+use super::json_numbers::{canonical, is_same, spell};
 
 const PUNCTUATION: &[u8] = b"{}[],: \t\r\n";
 /// What libraries escape needlessly: all but ASCII in lower (`u`) or upper case (`U`), slashes (`s`), or HTML (`h`).
@@ -49,14 +51,22 @@ pub fn describe(json: &str) -> Layout {
         };
         Some(if is_next { "_".to_owned() } else { position.to_string() } + &spelling(token)?)
     });
-    match layout {
-        Some(layout) if is_plain && layout.bytes().all(|byte| b"{}[],:_".contains(&byte)) => Layout::Plain(layout),
-        layout => layout.map_or(Layout::Irregular, Layout::Described),
-    }
+    let Some(layout) = layout else { return Layout::Irregular };
+    is_plain &= layout.bytes().all(|byte| b"{}[],:_".contains(&byte));
+    let layout = layout + &hash_names(json);
+    if is_plain { Layout::Plain(layout) } else { Layout::Described(layout) }
 }
 
-/// Writes valid JSON in a layout. `None` if that would change its meaning, because its structure was edited.
+/// The same for any order and spelling of the names.
+fn hash_names(json: &str) -> String {
+    let names = tokens(json).filter(|range| json[range.end..].trim_start().starts_with(':'));
+    let sum = names.map(|range| crc32(canonical(&json[range]).as_bytes())).fold(0, u32::wrapping_add);
+    format!("#{:04x}", sum & 0xffff)
+}
+
+/// Writes valid JSON in a layout. `None` if its names or its structure were edited.
 pub fn apply(layout: &str, json: &str) -> Option<String> {
+    let layout = layout.strip_suffix(&hash_names(json))?;
     let order = sorted_order(json, &mut 0, 0)?;
     let mut unused = Vec::from_iter(tokens(json).map(Some));
     let mut next = 0;
@@ -65,7 +75,11 @@ pub fn apply(layout: &str, json: &str) -> Option<String> {
         let position = if token.starts_with('_') { next } else { token.strip_suffix(spelling)?.parse().ok()? };
         let range = unused.get_mut(*order.get(position)?)?.take()?;
         next = position + 1;
-        respell(&json[range], spelling)
+        let token = &json[range];
+        // Tools do not pad a fraction, so the user has typed it.
+        let is_padded =
+            token.contains('.') && token.ends_with('0') && !token.ends_with(".0") && !token.contains(['e', 'E']);
+        if is_padded { Some(token.to_owned()) } else { respell(token, spelling) }
     })?;
     is_same(&text, json).then_some(text)
 }
@@ -181,11 +195,12 @@ mod tests {
             ("[0.00000012]", "[_]"),
             ("[100000000000000000000]", "[_]"),
         ] {
-            assert_eq!(describe(json), Layout::Described(layout.to_owned()));
+            let layout = layout.to_owned() + &hash_names(json);
+            assert_eq!(describe(json), Layout::Described(layout.clone()));
             let reformatted = format!("{:#}", serde_json::from_str::<Value>(json).unwrap());
-            assert_eq!(apply(layout, &reformatted).as_deref(), Some(json));
+            assert_eq!(apply(&layout, &reformatted).as_deref(), Some(json));
         }
-        assert_eq!(describe(r#"{"a":[1.5,null],"b":"c d"}"#), Layout::Plain("{_:[_,_],_:_}".to_owned()));
+        assert!(matches!(describe(r#"{"a":[1.5,null],"b":"c d"}"#), Layout::Plain(_)));
         for json in [r#"{"a":1,"a":2}"#, r#"["\u0041"]"#, r#"["\ud800"]"#] {
             assert_eq!(describe(json), Layout::Irregular, "{json}");
         }
@@ -193,7 +208,10 @@ mod tests {
 
     #[test]
     fn a_layout_never_undoes_an_edit() {
-        let apply = |json| apply("{2: _.2, 0: _}", json);
+        let Layout::Described(layout) = describe(r#"{"b": 1.50, "a": 1}"#) else { panic!("it has a layout") };
+        let apply = |json| apply(&layout, json);
+        assert_eq!(apply(r#"{"a":2.50,"b":1.5}"#).as_deref(), Some(r#"{"b": 1.50, "a": 2.50}"#));
+        assert_eq!(apply(r#"{"b":1.5,"id":1}"#), None);
         assert_eq!(apply(r#"{"a":null,"b":1.505}"#).as_deref(), Some(r#"{"b": 1.505, "a": null}"#));
         for json in [r#"{"a":1}"#, r#"{"a":1,"b":[2]}"#, r#"{"a":1,"b":2,"c":3}"#, r#"["a",1,"b",2]"#] {
             assert_eq!(apply(json), None, "{json}");

@@ -13,8 +13,8 @@ pub enum Data<'a> {
     Stored(&'a [u8]),
     /// The name of an encoding, and the data as JSON.
     Decoded(&'static str, String),
-    /// The name of a Protobuf message that is not the first of its schema, and the data as JSON.
-    Message(String, String),
+    /// The name of the data's type in its schema, and the data as JSON.
+    Named(String, String),
 }
 
 pub const CONNECT: &str = "connect";
@@ -39,7 +39,7 @@ impl<'a> Data<'a> {
         match self {
             Data::Null => b"null",
             Data::Stored(bytes) => bytes,
-            Data::Decoded(_, json) | Data::Message(_, json) => json.as_bytes(),
+            Data::Decoded(_, json) | Data::Named(_, json) => json.as_bytes(),
         }
     }
 
@@ -83,7 +83,7 @@ impl<'a> DecodedRecord<'a> {
         };
         match data {
             Data::Decoded(CONNECT, json) => select_in_payload(path, json, visit),
-            Data::Decoded(_, json) | Data::Message(_, json) => path.select(json, visit),
+            Data::Decoded(_, json) | Data::Named(_, json) => path.select(json, visit),
             Data::Null | Data::Stored(_) => path.select(&as_json(data.bytes()), visit),
         }
     }

@@ -43,7 +43,7 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
     let (encoding, json) = match data {
         Data::Null => ("null", "null".to_owned()),
         Data::Decoded(encoding, json) => (*encoding, json.clone()),
-        Data::Message(_, json) => (SCHEMA, json.clone()),
+        Data::Named(_, json) => (SCHEMA, json.clone()),
         Data::Stored(bytes) => match str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) {
             None => ("base64", Value::from(BASE64_STANDARD.encode(bytes)).to_string()),
             Some(text) => match as_json(bytes) {
@@ -58,8 +58,8 @@ fn write_part(name: &str, data: &Data<'_>, stored: Option<&[u8]>) -> String {
     if !long.is_empty() {
         members = format!(r#"{members},"{name}_long_numbers":{}"#, Value::from_iter(long));
     }
-    if let Data::Message(message, _) = data {
-        members = format!(r#"{members},"{name}_message":{}"#, Value::from(&**message));
+    if let Data::Named(type_name, _) = data {
+        members = format!(r#"{members},"{name}_type":{}"#, Value::from(&**type_name));
     }
     let Some(bytes) = stored.filter(|_| !matches!(encoding, "text" | "base64")) else { return members };
     match (encoding == "json" && bytes == json.trim().as_bytes()).then(|| json_layout::describe(&json)) {
@@ -94,8 +94,8 @@ fn is_shown_as(stored: &[u8], encoding: &str, json: &str) -> bool {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Meaning {
     pub json: String,
-    /// A Protobuf message that is not the first of its schema.
-    pub message: Option<String>,
+    /// Tells apart types with the same fields, such as a deposit and a withdrawal.
+    pub type_name: Option<String>,
 }
 
 /// What a key or value needs from the target's registry.
@@ -104,7 +104,7 @@ pub enum UsesSchema {
     Never,
     /// It is text, to be encoded if the topic has a schema.
     IfRegistered,
-    /// It is edited JSON, to be encoded as this Protobuf message or the first.
+    /// It is edited JSON, to be encoded. The original had this type.
     Always(Option<String>),
     /// It is stored bytes, which must keep their meaning.
     Copied(Meaning),
@@ -119,7 +119,14 @@ pub struct RecordLine {
     /// For the key and the value.
     pub uses_schema: [UsesSchema; 2],
     pub is_aborted: bool,
-    pub source_topic: Option<String>,
+    pub source: Source,
+}
+
+/// Where a line says that its original is.
+#[derive(Debug, Default)]
+pub struct Source {
+    pub topic: Option<String>,
+    pub offset: Option<i64>,
 }
 
 /// Whether the text looks like the output of [`write`].
@@ -166,9 +173,9 @@ pub fn read(line: &str) -> Result<RecordLine, String> {
         Some("aborted") => true,
         Some(_) => return Err("the record may still be aborted; copy with `consume --read-committed`".to_owned()),
     };
-    let source_topic = object.take("topic").and_then(|json| serde_json::from_str(json).ok());
-    object.take("offset");
-    object.finish().map(|()| RecordLine { record, uses_schema: [key_schema, value_schema], is_aborted, source_topic })
+    let topic = object.take("topic").and_then(|json| serde_json::from_str(json).ok());
+    let source = Source { topic, offset: object.take("offset").and_then(|json| json.parse().ok()) };
+    object.finish().map(|()| RecordLine { record, uses_schema: [key_schema, value_schema], is_aborted, source })
 }
 
 /// The members that have not been read yet.
@@ -205,21 +212,21 @@ impl<'a> Object<'a> {
         let stored = self.text(&format!("{name}_stored"))?.map(base64).transpose()?;
         let expected = self.number::<u32>(&format!("{name}_checksum"))?;
         let layout = self.text(&format!("{name}_layout"))?;
-        let message = self.text(&format!("{name}_message"))?;
+        let type_name = self.text(&format!("{name}_type"))?;
         let shown = json.unwrap_or("null");
         let is_intact = expected.is_some_and(|expected| expected == checksum(shown));
         self.check_numbers(name, shown)?;
         let no_original = || format!("the {name} was decoded, and its stored bytes are missing; use `consume --raw`");
         let (bytes, uses_schema) = match (json, encoding.as_deref(), stored) {
             (_, Some(SCHEMA), Some(stored)) if is_intact => {
-                (stored, UsesSchema::Copied(Meaning { json: shown.to_owned(), message }))
+                (stored, UsesSchema::Copied(Meaning { json: shown.to_owned(), type_name }))
             }
             (_, None, Some(stored)) if is_intact => (stored, UsesSchema::Unknown),
             (_, Some(encoding), Some(stored)) if is_intact && is_shown_as(&stored, encoding, shown) => {
                 (stored, UsesSchema::Never)
             }
             (None, ..) => return Ok((None, UsesSchema::Never)),
-            (Some(json), Some(SCHEMA), _) => (json.into(), UsesSchema::Always(message)),
+            (Some(json), Some(SCHEMA), _) => (json.into(), UsesSchema::Always(type_name)),
             (Some(json), Some(CONNECT), stored) => {
                 (connect::encode(&stored.ok_or_else(no_original)?, json)?, UsesSchema::Never)
             }

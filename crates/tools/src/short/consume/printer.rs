@@ -134,13 +134,13 @@ impl<'a> Printer<'a> {
             Ok(decoder) => {
                 let fetched = decoder.fetch(record, std::iter::once(part)).await;
                 fetched.map_err(|why| Failure::Message(format!("{why}; --raw prints the stored bytes")))?;
-                decoder.show(record, part, "null").map(|json| (json, decoder.later_message(record, part)))
+                decoder.show(record, part, "null").map(|json| (json, decoder.type_name(record, part)))
             }
             Err(why) => Err(why.clone()),
         };
         match decoded {
             Ok((json, None)) => return Ok(Data::Decoded(SCHEMA, json)),
-            Ok((json, Some(name))) => return Ok(Data::Message(name, json)),
+            Ok((json, Some(name))) => return Ok(Data::Named(name, json)),
             // A binary number can begin like a schema ID.
             Err(_) if matches!(plain, Data::Decoded(..)) => {}
             Err(why) => {

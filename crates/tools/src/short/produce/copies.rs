@@ -2,18 +2,21 @@
 //! name different schemas in two registries.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_client::ProducerRecord;
+use raftsman_client::{Client, ProducerRecord, ReadRequest};
+use raftsman_schemas::Format;
 use raftsman_schemas::registry::Subject;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, frame};
+use raftsman_types::TopicPartition;
 
 use crate::console_consumer::Decoder;
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::schema_registry::{RegistryClient, part_name, topic_subject};
 use crate::short::json_numbers::is_same;
-use crate::short::record_line::Meaning;
+use crate::short::record_line::{Meaning, Source};
 
 /// Binary data without a schema can seem to have any number of IDs.
 const MAX_WARNINGS: usize = 10;
@@ -48,12 +51,21 @@ impl<'a> Copies<'a> {
         let Some(framed) = framed(record, part) else { return Ok(false) };
         let payload = framed.payload();
         let subject = topic_subject(self.topic, part);
-        for id in self.candidates(framed.id, part, source).await? {
+        let versions = self.related_versions(part, source).await?;
+        // Without a name to compare, a schema of an unrelated subject can fit by chance, so it comes last.
+        let is_likely = meaning.type_name.is_some()
+            || matches!(framed.id, SchemaId::Guid(_))
+            || versions.iter().any(|it| SchemaId::Id(it.id) == framed.id);
+        // Rules, such as the encryption of fields, may not have been applied to the original.
+        let mut ids = Vec::from_iter(versions.iter().filter(|it| !it.has_rules).map(|it| SchemaId::Id(it.id)));
+        ids.insert(if is_likely { 0 } else { ids.len() }, framed.id);
+        for id in ids {
             let Some(schema) = self.decoder.schema(&subject, id).await? else { continue };
             let fits = schema.decode_readable(&payload).is_ok_and(|json| is_same(&json, &meaning.json))
-                && (meaning.message.is_none() || meaning.message == schema.record_name(&payload));
+                && (meaning.type_name.is_none() || meaning.type_name == schema.record_name(&payload));
             match id {
-                _ if fits && id == framed.id => return Ok(true),
+                // Any JSON Schema decodes any JSON, so only a valid value counts.
+                _ if fits && id == framed.id && (is_likely || schema.format() != Format::Json) => return Ok(true),
                 SchemaId::Id(id) if fits && schema.validate(&payload).is_ok() => {
                     let mut whole = Bytes::from(frame(id, &payload));
                     let data = if part == Part::Key { &mut record.key } else { &mut record.value };
@@ -69,16 +81,6 @@ impl<'a> Copies<'a> {
             }
         }
         Ok(false)
-    }
-
-    /// The IDs to try. A schema of an unrelated subject can have the same fields by chance, so it comes last.
-    async fn candidates(&mut self, own: SchemaId, part: Part, source: &str) -> Result<Vec<SchemaId>, Failure> {
-        let versions = self.related_versions(part, source).await?;
-        let is_related = matches!(own, SchemaId::Guid(_)) || versions.iter().any(|it| SchemaId::Id(it.id) == own);
-        // Rules, such as the encryption of fields, may not have been applied to the original.
-        let mut ids = Vec::from_iter(versions.iter().filter(|it| !it.has_rules).map(|it| SchemaId::Id(it.id)));
-        ids.insert(if is_related { 0 } else { ids.len() }, own);
-        Ok(ids)
     }
 
     /// Bytes that were not decoded cannot be compared, and may only look as if they had a schema.
@@ -121,6 +123,26 @@ async fn read_versions(client: &RegistryClient, subject: &Subject) -> Result<Vec
         versions.push(Version { id, has_rules: stored.has_rules });
     }
     Ok(versions)
+}
+
+/// Whether this cluster has the part's original, so that its schema ID stays in the same registry.
+/// An original that cannot be read proves nothing.
+pub async fn has_original(client: &Client, record: &ProducerRecord, part: Part, source: &Source) -> bool {
+    let (Some(topic), Some(partition), Some(from)) = (source.topic.as_deref(), record.partition, source.offset) else {
+        return false;
+    };
+    let Ok(metadata) = client.describe_topics(Some(&[topic])).await else { return false };
+    if partition >= metadata.partition_count(topic) {
+        return false;
+    }
+    let request = ReadRequest { from, max_bytes: 1, max_wait: Duration::ZERO, read_committed: false };
+    let Ok(read) = client.read_records(&TopicPartition { topic: topic.into(), partition }, request).await else {
+        return false;
+    };
+    read.records.iter().any(|it| {
+        (it.offset, Some(it.timestamp_ms)) == (from, record.timestamp_ms)
+            && if part == Part::Key { it.key == record.key } else { it.value == record.value }
+    })
 }
 
 pub fn framed(record: &ProducerRecord, part: Part) -> Option<Framed<'_>> {

@@ -19,7 +19,7 @@ use crate::console_producer::LineReader;
 use crate::failure::Failure;
 use crate::kafka::{Properties, raw_key_value};
 use crate::output::complain;
-use crate::short::record_line::{self, RecordLine, UsesSchema};
+use crate::short::record_line::{self, RecordLine, Source, UsesSchema};
 
 /// Drafts that are read ahead of the producer. A whole file can be large.
 const DRAFTS_AHEAD: usize = 256;
@@ -75,7 +75,7 @@ pub struct Draft {
     /// For the key and the value.
     pub uses_schema: [UsesSchema; 2],
     pub is_aborted: bool,
-    pub source_topic: Option<String>,
+    pub source: Source,
     pub place: Place,
 }
 
@@ -149,9 +149,9 @@ impl Reader {
     ) -> Result<(), String> {
         let place = |position| Place { path: input.path.clone(), position };
         let mut finish = |position: Option<(&'static str, usize)>, line: RecordLine| {
-            let RecordLine { record, uses_schema, is_aborted, source_topic } = line;
+            let RecordLine { record, uses_schema, is_aborted, source } = line;
             let record = self.complete(record).map_err(|why| at(position, &why))?;
-            emit(Draft { record, uses_schema, is_aborted, source_topic, place: place(position) })
+            emit(Draft { record, uses_schema, is_aborted, source, place: place(position) })
         };
         let of_value = |value: Bytes| plain(ProducerRecord { value: Some(value), ..ProducerRecord::default() });
         if self.whole_file {
@@ -203,7 +203,12 @@ impl Reader {
 }
 
 fn plain(record: ProducerRecord) -> RecordLine {
-    RecordLine { record, uses_schema: [const { UsesSchema::IfRegistered }; 2], is_aborted: false, source_topic: None }
+    RecordLine {
+        record,
+        uses_schema: [const { UsesSchema::IfRegistered }; 2],
+        is_aborted: false,
+        source: Source::default(),
+    }
 }
 
 fn at(position: Option<(&'static str, usize)>, why: &str) -> String {

@@ -1,11 +1,13 @@
 //! Encodes keys and values with the latest schemas of the topic's subjects, and gives copies the target's schema IDs.
 
+use std::collections::BTreeSet;
+
 use raftsman_client::{Client, ProducerRecord};
 use raftsman_schemas::readable::fields::members;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId};
 use raftsman_types::ErrorCode;
 
-use super::copies::{Copies, framed};
+use super::copies::{Copies, framed, has_original};
 use super::reader::Draft;
 use super::{Arguments, readable_records};
 use crate::addressing::Target;
@@ -15,7 +17,7 @@ use crate::failure::Failure;
 use crate::output::complain;
 use crate::schema_registry::part_name;
 use crate::short::json_numbers::is_same;
-use crate::short::record_line::{Meaning, UsesSchema};
+use crate::short::record_line::{Meaning, Source, UsesSchema};
 
 pub struct Schemas<'a> {
     arguments: &'a Arguments,
@@ -29,6 +31,9 @@ pub struct Schemas<'a> {
     /// Whether copies keep their schema IDs without a check.
     keeps_ids: bool,
     checks_undecoded: bool,
+    /// The source topics and IDs of copies whose originals are in this cluster.
+    local_ids: BTreeSet<(Option<String>, SchemaId)>,
+    has_changed_type: bool,
 }
 
 impl<'a> Schemas<'a> {
@@ -43,6 +48,8 @@ impl<'a> Schemas<'a> {
             copies: None,
             keeps_ids,
             checks_undecoded: !keeps_ids,
+            local_ids: BTreeSet::new(),
+            has_changed_type: false,
         }
     }
 
@@ -88,10 +95,9 @@ impl<'a> Schemas<'a> {
     }
 
     pub async fn encode(&mut self, draft: Draft) -> Result<ProducerRecord, Failure> {
-        let Draft { mut record, uses_schema, source_topic, place, .. } = draft;
-        let source = source_topic.as_deref().unwrap_or(&self.arguments.topic);
+        let Draft { mut record, uses_schema, source, place, .. } = draft;
         for (part, uses_schema) in [Part::Key, Part::Value].into_iter().zip(uses_schema) {
-            self.encode_part(&mut record, part, uses_schema, source).await.map_err(|why| place.failure(why))?;
+            self.encode_part(&mut record, part, uses_schema, &source).await.map_err(|why| place.failure(why))?;
         }
         Ok(record)
     }
@@ -101,16 +107,22 @@ impl<'a> Schemas<'a> {
         record: &mut ProducerRecord,
         part: Part,
         uses_schema: UsesSchema,
-        source: &str,
+        source: &Source,
     ) -> Result<(), Failure> {
         let name = part_name(part);
         let topic = &self.arguments.topic;
+        let source_topic = source.topic.as_deref().unwrap_or(topic);
         match uses_schema {
             UsesSchema::IfRegistered => drop(self.encode_with_latest(record, part, None).await?),
-            UsesSchema::Always(message) => {
-                if !self.encode_with_latest(record, part, message.as_deref()).await? {
+            UsesSchema::Always(type_name) => {
+                if !self.encode_with_latest(record, part, type_name.as_deref()).await? {
                     let why = format!("the {name} was edited or lacks {name}_stored, so it needs a schema");
                     return Err(Failure::Message(format!("{why}; register the subject {topic}-{name}")));
+                }
+                if let Some(change) = self.changed_type(record, part, type_name.as_deref())
+                    && !std::mem::replace(&mut self.has_changed_type, true)
+                {
+                    complain!("WARN an edited {name} changes its type {change}, the latest schema of {topic}-{name}");
                 }
             }
             UsesSchema::Copied(meaning) if !self.keeps_ids => {
@@ -123,7 +135,8 @@ impl<'a> Schemas<'a> {
             }
             UsesSchema::Unknown if self.checks_undecoded => {
                 if let Some(Framed { id: SchemaId::Id(id @ 1..), .. }) = framed(record, part)
-                    && let Err(why) = async { self.copies().await?.warn_of_foreign_id(id, part, source).await }.await
+                    && let Err(why) =
+                        async { self.copies().await?.warn_of_foreign_id(id, part, source_topic).await }.await
                 {
                     complain!("WARN a {name} seems to have the schema ID {id}, which is kept without a check: {why}");
                     self.checks_undecoded = false;
@@ -160,24 +173,45 @@ impl<'a> Schemas<'a> {
         &mut self,
         record: &mut ProducerRecord,
         part: Part,
-        source: &str,
+        source: &Source,
         meaning: &Meaning,
     ) -> Result<(), Failure> {
-        if self.copies().await?.adopt(record, part, source, meaning).await? {
+        let origin = framed(record, part).map(|framed| (source.topic.clone(), framed.id));
+        if origin.as_ref().is_some_and(|origin| self.local_ids.contains(origin)) {
             return Ok(());
         }
+        let source_topic = source.topic.as_deref().unwrap_or(&self.arguments.topic);
+        match async { self.copies().await?.adopt(record, part, source_topic, meaning).await }.await {
+            Ok(true) => return Ok(()),
+            Ok(false) => {}
+            // A copy within a cluster needs no registry.
+            Err(_) if has_original(self.client, record, part, source).await => {
+                self.local_ids.extend(origin);
+                return Ok(());
+            }
+            Err(failure) => return Err(failure),
+        }
         *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(meaning.json.clone().into());
-        self.encode_with_latest(record, part, meaning.message.as_deref()).await?;
+        self.encode_with_latest(record, part, meaning.type_name.as_deref()).await?;
         let latest = self.encoder.as_ref().and_then(|encoder| encoder.schema(part));
         let Some(((id, schema), framed)) = latest.zip(framed(record, part)) else {
             return Err(Failure::Message("its schema ID is unknown there, or names another schema".to_owned()));
         };
         let json = schema.decode_readable(&framed.payload()).map_err(|why| Failure::Message(why.0))?;
-        if !is_same(&json, &meaning.json) {
-            let remedy = format!("to accept that, remove {}_stored from the line", part_name(part));
-            return Err(Failure::Message(format!("schema {id} turns it into {json:.300}; {remedy}")));
-        }
-        Ok(())
+        let change = match self.changed_type(record, part, meaning.type_name.as_deref()) {
+            Some(change) => format!("changes its type {change}"),
+            None if is_same(&json, &meaning.json) => return Ok(()),
+            None => format!("turns it into {json:.300}"),
+        };
+        let remedy = format!("to accept that, remove {}_stored from the line", part_name(part));
+        Err(Failure::Message(format!("schema {id} {change}; {remedy}")))
+    }
+
+    /// For a part that the latest schema has encoded. As in Avro's schema resolution, namespaces may differ.
+    fn changed_type(&self, record: &ProducerRecord, part: Part, original: Option<&str>) -> Option<String> {
+        let original = original?;
+        let name = self.encoder.as_ref()?.schema(part)?.1.record_name(&framed(record, part)?.payload())?;
+        (name.rsplit('.').next() != original.rsplit('.').next()).then(|| format!("from {original} to {name}"))
     }
 
     async fn copies(&mut self) -> Result<&mut Copies<'a>, Failure> {
