@@ -33,6 +33,8 @@ const INPUT_LIMIT: usize = 1024;
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a controller that is the only voter waits at shutdown for the broker on the same node to be fenced.
 const FENCING_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a graceful shutdown waits for another controller to take over.
+const HANDOVER_TIMEOUT: Duration = Duration::from_millis(700);
 /// Stack size of the controller's threads. tonic needs this much in a debug build.
 const STACK_BYTES: usize = 2 << 20;
 
@@ -374,6 +376,19 @@ impl ControllerHandle {
         let was_fenced = tokio::time::timeout(FENCING_TIMEOUT, versions.wait_for(is_fenced)).await.is_ok();
         if was_fenced {
             // Give the fencing entry time to reach the other brokers.
+            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+        }
+    }
+
+    /// If this controller is the active one of several, waits briefly until another has taken over. Otherwise, brokers
+    /// would not learn the outcome of the admin requests that they forward while it stops.
+    pub async fn hand_over(&self) {
+        let (own, mut health) = (self.health(), self.watch_health());
+        let Some(quorum) = self.quorum.upgrade().filter(|_| own.voters > 1) else { return };
+        quorum.election.prepare_to_stop();
+        let has_successor = |now: &ControllerHealth| now.active_controller.is_some_and(|id| id != own.node_id);
+        if own.is_active && tokio::time::timeout(HANDOVER_TIMEOUT, health.wait_for(has_successor)).await.is_ok() {
+            // The brokers find the successor through their heartbeats.
             tokio::time::sleep(HEARTBEAT_INTERVAL).await;
         }
     }

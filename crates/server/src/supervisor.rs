@@ -105,6 +105,7 @@ impl Supervisor {
         }
         if let Some(controller) = controller.as_ref().filter(|_| controlled) {
             controller.wait_until_broker_is_fenced().await;
+            controller.hand_over().await;
         }
         if let Some(controller) = controller {
             stop_controller(controller).await;

@@ -284,6 +284,7 @@ impl controller_server::Controller for ControllerService {
             let survey = survey_nodes(&self.quorum, || self.broker_positions(), node, timeout).await;
             forwarded.survey = Some(survey.ok_or_else(|| reply::not_active(self.leader_address().as_deref()))?);
         }
+        let _admission = self.quorum.election.admit_admin_request().await;
         let (decided, version) = self.decide(Ok(forwarded), limit(request.timeout_ms)).await?;
         reply::forwarded(decided, request.api_version, version).map(Response::new)
     }

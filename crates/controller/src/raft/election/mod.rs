@@ -13,7 +13,7 @@ use futures::future::{BoxFuture, Fuse, FutureExt, join_all};
 use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
 use raftsman_rpc::raft::Fitness;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Notify, RwLock, RwLockReadGuard, mpsc};
 
 use self::succession::{Effect, Event, Succession, View};
 use crate::raft::env::{Dial, Instant, dial, sleep, slowdown, spawn, timeout};
@@ -31,6 +31,9 @@ const REOPEN_BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duratio
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
+/// How long a transfer waits for running admin requests, and how long new ones then wait for the successor.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(500);
 const MAX_QUEUED_EVENTS: usize = 256;
 
 /// Moves the leadership before the election timeout.
@@ -42,6 +45,8 @@ pub(crate) struct Election {
     /// Notified when another controller reports that the leader is dead.
     leader_suspected: Notify,
     fitness: Mutex<Fitness>,
+    /// Admin requests share this lock, and a transfer holds it exclusively.
+    admission: Arc<RwLock<()>>,
 }
 
 impl Election {
@@ -54,6 +59,7 @@ impl Election {
             receiver: receiver.into(),
             leader_suspected: Notify::new(),
             fitness: Mutex::new(Fitness::Unable),
+            admission: Arc::default(),
         }
     }
 
@@ -143,6 +149,7 @@ impl Election {
                 tracing::info!(
                     "the active controller, node {own}, is {reason}: transferring the leadership to node {next}"
                 );
+                self.pause_admin_requests().await;
                 self.node.raft.trigger().transfer_leader(successor).await.map_err(|error| error.to_string())
             }
             // The metrics show a new leader only after its vote is flushed.
@@ -175,6 +182,27 @@ impl Election {
     /// Transfers the leadership because brokers reach a standby but not this controller, if any voter can take it.
     pub fn transfer_leadership(&self) {
         self.send(Event::Unreachable { is_confirmed: true });
+    }
+
+    /// Keeps an admin request from overlapping with a transfer, which would leave its outcome unknown.
+    pub async fn admit_admin_request(&self) -> RwLockReadGuard<'_, ()> {
+        self.admission.read().await
+    }
+
+    async fn pause_admin_requests(&self) {
+        let Ok(paused) = timeout(DRAIN_TIMEOUT, self.admission.clone().write_owned()).await else { return };
+        let mut metrics = self.node.metrics();
+        spawn(async move {
+            let has_successor = |now: &Metrics| now.current_leader.is_some_and(|leader| leader != now.id);
+            // The requests also continue if the transfer has failed.
+            let _ = timeout(TRANSFER_TIMEOUT, metrics.wait_for(has_successor)).await;
+            drop(paused);
+        });
+    }
+
+    /// Transfers the leadership before a graceful shutdown, and asks not to be given it.
+    pub fn prepare_to_stop(&self) {
+        self.send(Event::Stopping);
     }
 
     pub(in crate::raft) fn fitness(&self) -> Fitness {

@@ -63,6 +63,8 @@ pub(super) enum Event {
     LeaderLost { by: RaftId, leader: RaftId },
     /// The brokers do not reach this controller. That is confirmed if they reach a standby, and so are not just late.
     Unreachable { is_confirmed: bool },
+    /// A graceful shutdown has begun.
+    Stopping,
     /// The result of `Effect::Poll`, including this controller's own position.
     Positions(Vec<Position>),
 }
@@ -117,6 +119,7 @@ pub(super) struct Succession {
     transferred_at: Option<Duration>,
     last_successor: Option<RaftId>,
     unreachable: Option<Unreachable>,
+    is_stopping: bool,
     /// The last value of `View::uncommitted`.
     uncommitted: Option<u64>,
     uncommitted_since: Duration,
@@ -133,6 +136,7 @@ impl Succession {
                 self.unreachable = Some(Unreachable { at: now, is_confirmed });
                 self.transferred_at = None;
             }
+            Event::Stopping => (self.is_stopping, self.transferred_at) = (true, None),
             Event::Positions(_) if !self.is_polling => {}
             Event::Positions(positions) => {
                 self.is_polling = false;
@@ -158,7 +162,11 @@ impl Succession {
     pub fn fitness(&self, view: &View) -> Fitness {
         if view.is_stalled || !view.may_campaign {
             Fitness::Unable
-        } else if view.is_demoted || self.unreachable.is_some() || self.pauses.len() >= PAUSES_FOR_HANDOVER {
+        } else if self.is_stopping
+            || view.is_demoted
+            || self.unreachable.is_some()
+            || self.pauses.len() >= PAUSES_FOR_HANDOVER
+        {
             Fitness::Impaired
         } else if self.pauses.is_empty() && !view.is_overloaded {
             Fitness::Healthy
@@ -257,6 +265,8 @@ impl Succession {
             None
         } else if view.is_stalled {
             Some(("waiting for its disk", Fitness::Impaired))
+        } else if self.is_stopping {
+            Some(("stopping", Fitness::Paused))
         } else if let Some(unreachable) =
             self.unreachable.filter(|it| now < it.at + REPORT_LIFETIME.max(2 * view.lease))
         {

@@ -50,6 +50,7 @@ fn event(view: &mut View, words: &[&str]) -> Event {
         [by, "loses", leader] => return Event::LeaderLost { by: number(by), leader: number(leader) },
         ["positions", all @ ..] => return Event::Positions(all.iter().map(position).collect()),
         ["unreachable"] => return Event::Unreachable { is_confirmed: false },
+        ["stopping"] => return Event::Stopping,
         ["bypassed"] => return Event::Unreachable { is_confirmed: true },
         ["overloaded"] => view.is_overloaded = true,
         ["election"] => view.leader = None,
