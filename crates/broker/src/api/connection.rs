@@ -143,7 +143,7 @@ impl ClientConnection {
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
         if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
-            return startup_gate::reject(api.key, &mut call);
+            return startup_gate::reject(&context, api.key, &mut call);
         }
         self.close.on_request(api.key, self.software.get());
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.

@@ -7,16 +7,17 @@ use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseTopic};
 use raftsman_types::ErrorCode;
 
-use super::CloseReason;
 use super::registry::Call;
+use super::{CloseReason, Context};
 
 /// Rejects a request that arrives before this broker has the cluster's metadata.
 ///
 /// # Errors
-/// The request is not a Metadata request for named topics, so the connection is closed.
-pub(super) fn reject(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
+/// The connection is closed, unless the request is a Metadata request for named topics. It is always closed for
+/// librdkafka, which would discard all its brokers after a response that lists none.
+pub(super) fn reject(ctx: &Context, key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
     let not_yet = || CloseReason::already_logged("this broker has not joined its cluster yet");
-    if key != ApiKey::Metadata {
+    if key != ApiKey::Metadata || ctx.is_librdkafka() {
         return Err(not_yet());
     }
     let request: MetadataRequest = super::registry::decode(call.take_body(), call.version)?;

@@ -51,6 +51,11 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         image = await_fresh_leaders(ctx, &named).await;
     }
     let view = ClusterView::new(ctx, &image);
+    let brokers = brokers(ctx, &view, !named.is_empty());
+    if brokers.is_empty() && ctx.is_librdkafka() {
+        // It would discard all its brokers, including the bootstrap servers.
+        return Err(CloseReason::already_logged("all brokers are fenced"));
+    }
     let response =
         TopicDescriber { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
     let topics = match wanted {
@@ -76,7 +81,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
     let cluster_authorized_operations =
         if request.include_cluster_authorized_operations { ctx.cluster_operations() } else { i32::MIN };
     Ok(MetadataResponse {
-        brokers: brokers(ctx, &view, !named.is_empty()),
+        brokers,
         cluster_id: image.cluster_id.as_deref().map(Str::copy_from),
         controller_id: view.admin_target().0,
         topics,

@@ -113,3 +113,12 @@ async fn only_librdkafka_sees_a_broker_that_has_just_been_fenced() {
         assert_eq!(brokers.iter().any(|it| it.node_id == 7), is_listed, "{software}, {before:?}, {topics} topics");
     }
 }
+
+#[tokio::test]
+async fn librdkafka_never_gets_an_empty_list_of_brokers() {
+    for (software, is_closed) in [("librdkafka", true), ("apache-kafka-java", false)] {
+        let sole = connect(software).await;
+        sole.broker.state.metadata.publish(Arc::default());
+        assert_eq!(sole.broker.ask(&MetadataRequest::default(), 12).await.is_err(), is_closed, "{software}");
+    }
+}
