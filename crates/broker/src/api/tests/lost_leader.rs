@@ -60,7 +60,7 @@ async fn a_refresh_waits_for_the_successor_of_a_lost_leader() {
     let elect = async { broker.state.metadata.publish(Arc::new(without_broker_2())) };
     let ((leader, nodes), ()) = tokio::join!(biased; leader_of_partition_1(&broker), elect);
     assert_eq!(leader, 1, "the answer names the successor");
-    assert_eq!(nodes, [1, 2], "the lost broker is listed a little longer, and 3, fenced long ago, is not");
+    assert_eq!(nodes, [1], "only librdkafka still sees the lost broker");
 }
 
 #[tokio::test]

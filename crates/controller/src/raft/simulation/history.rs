@@ -63,7 +63,11 @@ pub(super) async fn read(node: Arc<RaftNode>, history: Arc<Mutex<History>>) {
         sleep(millis(0..1500)).await;
         let acknowledged = history.lock().acknowledged_version;
         if node.confirm_leadership().await {
-            assert!(node.feed.image().version >= acknowledged, "node {} serves a stale read", node.node_id());
+            assert!(
+                node.feed.image().version >= acknowledged,
+                "the confirmed leader {} lacks a committed write",
+                node.node_id()
+            );
         }
     }
 }
@@ -75,6 +79,6 @@ pub(super) async fn compare_images(node: Arc<RaftNode>, history: Arc<Mutex<Histo
     while versions.changed().await.is_ok() {
         let image = node.feed.image();
         let is_same = *history.lock().images.entry(image.version).or_insert_with(|| image.clone()) == image;
-        assert!(is_same, "node {} has diverged at version {}", node.node_id(), image.version);
+        assert!(is_same, "node {} lacks a committed write at version {}", node.node_id(), image.version);
     }
 }

@@ -101,7 +101,7 @@ fn a_seed_replays_exactly() {
 /// The control for the safety checks: no quorum can survive the rollback of all its disks.
 #[test]
 #[ignore = "slow"]
-#[should_panic(expected = "has diverged at version")]
+#[should_panic(expected = "lacks a committed write")]
 fn a_lost_write_is_detected() {
     executor::run(0, async {
         let mut cluster = formed_cluster().await;
