@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use raftsman_types::BrokerId;
 
@@ -54,13 +55,18 @@ async fn leader_of_partition_1(broker: &TestBroker) -> (i32, Vec<i32>) {
 #[tokio::test]
 async fn a_refresh_waits_for_the_successor_of_a_lost_leader() {
     let broker = broker_with_client_of_age(OLD_CONNECTION);
+    let (client_software_name, client_software_version) = ("librdkafka".into(), "2.11.0".into());
+    broker
+        .ask(&ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() }, 3)
+        .await
+        .unwrap();
     broker.state.metadata.publish(Arc::new(with_broker_2(BrokerState::Unfenced)));
     broker.state.controller.report_unreachable(BrokerId(2));
     // This future is polled second, so the request is already waiting when the new leader is published.
     let elect = async { broker.state.metadata.publish(Arc::new(without_broker_2())) };
     let ((leader, nodes), ()) = tokio::join!(biased; leader_of_partition_1(&broker), elect);
     assert_eq!(leader, 1, "the answer names the successor");
-    assert_eq!(nodes, [1], "only librdkafka still sees the lost broker");
+    assert_eq!(nodes, [1, 2], "the lost broker is listed a little longer, and 3, fenced long ago, is not");
 }
 
 #[tokio::test]
