@@ -4,6 +4,9 @@ use super::fault::quote;
 use crate::readable::decimal::Decimal;
 use crate::readable::logical::Logical;
 
+/// Ordinary values spell a shorter amount by chance: the bytes of 37473.81 are `9.5`.
+const MIN_EVIDENT_AMOUNT_BYTES: usize = 4;
+
 /// Each text is the first of its kind, in quotes.
 #[derive(Clone, Default)]
 pub(super) struct Decimals {
@@ -13,6 +16,8 @@ pub(super) struct Decimals {
     pub like_an_amount: Option<String>,
     /// An amount with a decimal mark, which bytes rarely spell by chance.
     pub with_mark: Option<String>,
+    /// An amount that about one in a million values of its length spells, or that has the digits of its scale.
+    pub evident_amount: Option<String>,
     /// Whether one has the digits of its scale, as `"12.50"` has.
     pub has_scale: bool,
     /// Whether one is nothing that a person types.
@@ -32,11 +37,13 @@ impl Decimals {
             _ => return,
         };
         self.has_bytes |= is_binary(text);
-        self.has_scale |= matches!(logical, Logical::Decimal { scale, .. } if has_scale(text, scale));
+        let fits_scale = matches!(logical, Logical::Decimal { scale, .. } if has_scale(text, scale));
+        self.has_scale |= fits_scale;
         for (first, applies) in [
             (&mut self.invalid, !is_valid),
             (&mut self.like_an_amount, looks_typed(text)),
             (&mut self.with_mark, has_mark(bytes)),
+            (&mut self.evident_amount, fits_scale || (bytes.len() >= MIN_EVIDENT_AMOUNT_BYTES && has_mark(bytes))),
         ] {
             if applies {
                 first.get_or_insert_with(|| quote(text));

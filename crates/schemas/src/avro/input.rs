@@ -23,7 +23,7 @@ pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize, given: Inpu
         InputNotation::Standard => standard().0,
         InputNotation::LikelyStandard => match standard() {
             (_, Decimals { invalid: Some(_), .. }) => readable().0,
-            (Ok(_), Decimals { with_mark: Some(text), .. }) => {
+            (Ok(_), Decimals { evident_amount: Some(text), has_bytes: false, .. }) => {
                 Err(ambiguous(&text, "begin the bytes of a positive decimal with \\u0000"))
             }
             (Err(fault), decimals) if !fault.is_limit() => {

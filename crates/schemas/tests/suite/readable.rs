@@ -178,9 +178,11 @@ fn every_interface_stores_the_same_amount_or_none() {
     for placeholder in ["['néa']", "['½']", r"['\u00a0']", r"['\t']"] {
         assert!(store(placeholder, LikelyReadable).is_err(), "{placeholder}");
     }
-    for given in ["['12.5']", "['9.99']", "['1,5']"] {
+    for given in ["['12.5']", "['9.99']", "['1,50']"] {
         assert!(store(given, LikelyStandard).unwrap_err().contains("Send a JSON number"), "{given}");
     }
+    assert_eq!(store("['9.5','1,5']", LikelyStandard).as_deref(), Ok("[37473.81,32225.81]"));
+    assert_eq!(store(r"['9.99','\u0004â']", LikelyStandard).as_deref(), Ok("[9593306.17,12.50]"));
     assert_eq!(store(r"['\u00009.5']", LikelyStandard).as_deref(), Ok("[37473.81]"));
     assert_eq!(store(r"['09','\u0004â']", LikelyReadable).as_deref(), Ok("[123.45,12.50]"));
 }
