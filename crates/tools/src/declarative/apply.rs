@@ -66,7 +66,8 @@ pub struct Arguments {
     /// Allow removing ACLs, and adding ACLs that take access away.
     #[arg(long)]
     allow_access_loss: bool,
-    /// Allow adding DENY ACLs. Unlike --allow-access-loss, this allows no removal.
+    /// Allow adding DENY ACLs. Unlike --allow-access-loss, this allows no removal. Without --prune, it also keeps
+    /// each DENY for User:* on a resource that the file does not declare.
     #[arg(long)]
     allow_new_denies: bool,
     /// Allow a plan after which you can neither change nor list ACLs.
@@ -90,6 +91,14 @@ impl Arguments {
             Flag::Lockout => self.allow_lockout,
             Flag::NewPartitions => self.allow_new_partitions,
         }
+    }
+
+    fn plan(&self, spec: &Spec, state: &State) -> Plan {
+        let mut plan = plan(spec, state, self.prune);
+        if !self.prune {
+            plan.review_shared_denies(spec, self.allow_new_denies);
+        }
+        plan
     }
 
     /// The flags that the plan needs and the command lacks.
@@ -124,7 +133,7 @@ async fn apply(
 ) -> Result<String, Failure> {
     let unchanged = |reason: String| Failure::Message(format!("{reason}\n{UNCHANGED}"));
     let failed = |failure: Failure| unchanged(failure.to_string());
-    let (state, mut plan) = read_plan(client, &source.spec, arguments.prune).await.map_err(failed)?;
+    let (state, mut plan) = read_plan(client, &source.spec, arguments).await.map_err(failed)?;
     let kept = kept_topics(client, &source.spec, arguments.prune).await.map_err(failed)?;
     plan.changes.iter().for_each(|change| report.add_change(change));
     plan.warnings.iter().for_each(|warning| report.warn(warning));
@@ -156,17 +165,17 @@ async fn apply(
     }
     report.status = Status::Incomplete;
     execute(client, &batches, source).await?;
-    await_brokers(client, &changed_part(&source.spec, &plan.changes), arguments.prune, report).await?;
+    await_brokers(client, &changed_part(&source.spec, &plan.changes), arguments, report).await?;
     report.status = Status::Applied;
     Ok(format!("Applied {changes}."))
 }
 
-async fn read_plan(client: &Client, spec: &Spec, prunes: bool) -> Result<(State, Plan), Failure> {
-    let reader = Reader::read_for(client, spec, prunes).await?;
+async fn read_plan(client: &Client, spec: &Spec, arguments: &Arguments) -> Result<(State, Plan), Failure> {
+    let reader = Reader::read_for(client, spec, arguments.prune).await?;
     if !reader.gaps.is_empty() {
         return Err(Failure::Message(reader.gaps.join("\n")));
     }
-    let mut plan = plan(spec, &reader.state, prunes);
+    let mut plan = arguments.plan(spec, &reader.state);
     if plan.changes.iter().any(|change| lockout::cluster_acl(change).is_some()) {
         lockout::check(&mut plan, &reader.state, &reader.read_identity().await?);
     }
@@ -236,13 +245,18 @@ fn changed_part(spec: &Spec, changes: &[Change]) -> Spec {
 
 /// Waits until every reachable broker matches the file. Brokers learn of a change after the controller has
 /// acknowledged it, and the next command may ask any of them.
-async fn await_brokers(client: &Client, spec: &Spec, prunes: bool, report: &mut Report) -> Result<(), Failure> {
+async fn await_brokers(
+    client: &Client,
+    spec: &Spec,
+    arguments: &Arguments,
+    report: &mut Report,
+) -> Result<(), Failure> {
     let difference = &RefCell::new("no broker responded".to_owned());
     let mut lagging = BTreeSet::new();
     lagging.extend(client.metadata().brokers.keys().copied());
     let mut waits = FuturesUnordered::from_iter(lagging.clone().into_iter().map(|node_id| async move {
         let broker = client.preferring(node_id);
-        while let Some(found) = first_difference(&broker, spec, prunes).await {
+        while let Some(found) = first_difference(&broker, spec, arguments).await {
             difference.replace(found);
             sleep(POLL_INTERVAL).await;
         }
@@ -265,9 +279,9 @@ async fn await_brokers(client: &Client, spec: &Spec, prunes: bool, report: &mut 
     Ok(())
 }
 
-async fn first_difference(client: &Client, spec: &Spec, prunes: bool) -> Option<String> {
-    let plan = match Reader::read_for(client, spec, prunes).await {
-        Ok(reader) if reader.gaps.is_empty() => plan(spec, &reader.state, prunes),
+async fn first_difference(client: &Client, spec: &Spec, arguments: &Arguments) -> Option<String> {
+    let plan = match Reader::read_for(client, spec, arguments.prune).await {
+        Ok(reader) if reader.gaps.is_empty() => arguments.plan(spec, &reader.state),
         // The user could read all of this before. So this broker has the changed ACLs, which were sent last.
         Ok(_) if spec.acls.is_some() => return None,
         Ok(reader) => return Some(reader.gaps.join("\n")),

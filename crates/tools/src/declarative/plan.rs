@@ -235,19 +235,31 @@ impl Plan {
         }
     }
 
+    /// All teams share `User:*`, so its DENY may belong to another file. Warns of each such removal, or drops it.
+    pub fn review_shared_denies(&mut self, spec: &Spec, keeps: bool) {
+        let resources = owned_resources(spec);
+        self.changes.retain(|Change { subject, action, .. }| {
+            let (Subject::Acl(acl), Action::DeleteAcl) = (subject, action) else { return true };
+            let is_shared = &*acl.principal == ANY_USER && acl.permission == Permission::Deny;
+            if !is_shared || resources.contains(&(acl.resource_type, acl.pattern_type, &*acl.name)) {
+                return true;
+            }
+            self.warnings.push(match keeps {
+                true => format!("keeping {subject}, which may be another team's"),
+                false => format!("{subject} may be another team's; --allow-new-denies keeps it"),
+            });
+            !keeps
+        });
+    }
+
     fn remove_acls<'a>(&mut self, spec: &Spec, omitted: impl Iterator<Item = &'a Acl>, prunes: bool) {
         let mut principals = BTreeSet::new();
         principals.extend(spec.acls.iter().flatten().map(|acl| &acl.principal));
-        let resources = owned_resources(spec);
         let mut others = 0;
         for acl in omitted {
             let subject = Subject::Acl(acl.clone());
-            // All teams share this principal, so its DENY belongs to the team that has the resource.
-            let is_shared = &*acl.principal == ANY_USER && acl.permission == Permission::Deny;
             if !prunes && !principals.contains(&acl.principal) {
                 others += 1;
-            } else if !prunes && is_shared && !resources.contains(&(acl.resource_type, acl.pattern_type, &*acl.name)) {
-                self.warnings.push(format!("keeping {subject}, which may be another team's; see --prune"));
             } else {
                 self.changes.push(Change { subject, action: Action::DeleteAcl, risk: Some(risk::of_removed_acl(acl)) });
             }

@@ -291,13 +291,16 @@ fn changes_that_release_or_reorder_jobs_need_the_flag() {
 fn a_deny_for_everyone_belongs_to_the_file_that_declares_its_resource() {
     let deny = |topic| format!("acls: [{{principal: 'User:*', topic: {topic}, permission: deny, operations: Read}}]");
     let state = cluster(&deny("a"));
-    assert_eq!(flags(&deny("b"), &state), [Some(Flag::NewDenies)]);
-    assert_eq!(flags(&deny("a, pattern: prefixed"), &state), [Some(Flag::NewDenies)]);
     let reader = format!("{}\n---\nacls: [{{principal: 'User:b', topic: a, operations: Read}}]", deny("b"));
-    assert!(printed(&reader, &state, false).contains("WARN keeping ACL deny User:* Read on topic a"));
-    let removal = "- ACL deny User:* Read on topic a  [--allow-access-loss";
-    assert!(printed(&deny("b"), &state, true).contains(removal));
-    assert!(printed(&format!("topics: [{{name: a}}]\n{}", deny("b")), &state, false).contains(removal));
+    let owner = format!("topics: [{{name: a}}]\n{}", deny("b"));
+    for (file, is_own) in [(deny("b"), false), (deny("a, pattern: prefixed"), false), (reader, false), (owner, true)] {
+        for keeps in [false, true] {
+            let mut plan = plan(&spec(&file), &state, false);
+            plan.review_shared_denies(&spec(&file), keeps);
+            let removes = plan.changes.iter().any(|change| change.to_string().starts_with("- ACL deny"));
+            assert_eq!((removes, plan.warnings.is_empty()), (is_own || !keeps, is_own), "{file} {keeps}");
+        }
+    }
     assert!(printed(&deny("pii-*"), &cluster(&deny("pii-*")), false).contains("has no effect"));
 }
 
