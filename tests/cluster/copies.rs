@@ -1,7 +1,7 @@
 //! `consume --json | produce --records` between clusters in which the same schema ID means different things.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use raftsman_testkit::TemporaryCluster;
+use raftsman_testkit::{ClusterOptions, ProcessCluster, TemporaryCluster};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -130,10 +130,25 @@ fn random_records_mean_the_same_in_another_cluster() {
     }
     an_edit_keeps_its_protobuf_message(&source, &target);
     a_copy_gets_the_id_of_its_subject_or_stops(&source, &target);
-    only_a_copy_within_a_cluster_needs_no_registry(&source, &target);
+    a_failed_registry_stops_only_copies_from_other_clusters(&source, &target);
+    undecoded_bytes_stop_at_another_type(&source, &target);
 }
 
-fn only_a_copy_within_a_cluster_needs_no_registry(source: &TemporaryCluster, target: &TemporaryCluster) {
+fn undecoded_bytes_stop_at_another_type(source: &TemporaryCluster, target: &TemporaryCluster) {
+    let lines = output(source, "raftsman consume avro --json --raw");
+    save(source, "raw", &lines);
+    save(target, "raw", &lines);
+    assert!(!output(source, "raftsman produce avro --records raw").contains("WARN"));
+    check(
+        target,
+        &[
+            ("raftsman produce avro --records raw", 1, "the schema ID 1, which names another type"),
+            ("raftsman produce avro --records raw --raw", 0, "Produced 40 records"),
+        ],
+    );
+}
+
+fn a_failed_registry_stops_only_copies_from_other_clusters(source: &TemporaryCluster, target: &TemporaryCluster) {
     output(source, r#"echo '{"n": 1}' | raftsman produce json"#);
     let line = consume(source, "json", "--from -1")[0].to_string();
     for (cluster, code, printed) in [(source, 0, "Produced 1 record"), (target, 1, "may not mean the same")] {
@@ -159,9 +174,15 @@ fn a_copy_does_not_become_another_type_with_the_same_fields() {
         output(&source, &format!(r#"echo '{{"n": 5}}' | raftsman produce {topic}"#));
         save(&target, topic, &consume(&source, topic, "")[0].to_string());
     }
+    save(&target, "raw", &consume(&source, "avro", "--raw")[0].to_string());
+    let bare = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    bare.tools().create_topic("avro", 1, 1);
+    let without_registry = format!("raftsman produce avro --records avro -b {}", bare.access().servers);
     check(
         &target,
         &[
+            (&without_registry, 0, "kept without a check: the cluster has no schema registry"),
+            ("raftsman produce avro --records raw", 0, "WARN a value seems to have the schema ID 1"),
             ("raftsman produce avro --records avro", 1, "from Deposit to Withdrawal"),
             ("sed 's/:5}/:6}/' avro | raftsman produce avro --records", 0, "from Deposit to Withdrawal"),
             ("raftsman produce proto --records proto; raftsman consume proto --json", 0, r#""value_type":"Paid""#),
@@ -217,13 +238,19 @@ fn a_pipe_warns_of_retention_and_does_not_depend_on_pauses() {
     let old = r#"echo '{"value": "a", "timestamp_ms": 1000}' | raftsman produce week --records 2>&1"#;
     let paused = "seq 30 | sed 's/$/:v/' | raftsman produce keyed --key-separator : --partitioner crc32
         raftsman consume keyed --json > lines
-        { head -1 lines; sleep 1; tail -n +2 lines; } | raftsman produce copy --records
+        mkfifo messages
+        { head -1 lines; grep -q 'records are waiting'; tail -n +2 lines; exec cat > rest; } < messages |
+            raftsman produce copy --records 2> messages
         raftsman consume copy --json | sed s/copy/keyed/ | cmp - lines";
+    // The topic's keys now show the hash, so a record arrives while the input is still open.
+    let streamed = r#"{ head -1 lines | sed 's/"v"/{"n":1}/'
+        raftsman consume copy --from start --follow --where 'n = 1' -n 1 >&2; } | raftsman produce copy --records"#;
     check(
         &cluster,
         &[
             (old, 0, "the retention of week is"),
             (paused, 0, ""),
+            (streamed, 0, "Keys are hashed with crc32"),
             (r"printf 'a:1\nb\n' | raftsman produce week --key-separator :", 1, "Produced 1 record"),
         ],
     );

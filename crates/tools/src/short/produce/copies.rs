@@ -1,25 +1,21 @@
 //! Finds the schema with which the target's registry reads a copied key or value like the original. The same ID can
 //! name different schemas in two registries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_client::{Client, ProducerRecord, ReadRequest};
-use raftsman_schemas::Format;
 use raftsman_schemas::registry::Subject;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, frame};
+use raftsman_schemas::{Format, Schema};
 use raftsman_types::TopicPartition;
 
 use crate::console_consumer::Decoder;
 use crate::failure::Failure;
-use crate::output::complain;
-use crate::schema_registry::{RegistryClient, part_name, topic_subject};
+use crate::schema_registry::{RegistryClient, topic_subject};
 use crate::short::json_numbers::is_same;
 use crate::short::record_line::{Meaning, Source};
-
-/// Binary data without a schema can seem to have any number of IDs.
-const MAX_WARNINGS: usize = 10;
 
 #[derive(Clone, Copy)]
 struct Version {
@@ -32,12 +28,11 @@ pub struct Copies<'a> {
     decoder: Decoder,
     /// The newest first.
     versions: BTreeMap<Subject, Vec<Version>>,
-    warned: BTreeSet<i32>,
 }
 
 impl<'a> Copies<'a> {
     pub fn new(topic: &'a str, registry: RegistryClient) -> Copies<'a> {
-        Copies { topic, decoder: Decoder::readable(registry), versions: BTreeMap::new(), warned: BTreeSet::new() }
+        Copies { topic, decoder: Decoder::readable(registry), versions: BTreeMap::new() }
     }
 
     /// Changes at most the schema ID, and returns whether the part then has its meaning. `source` is the original's topic.
@@ -83,18 +78,23 @@ impl<'a> Copies<'a> {
         Ok(false)
     }
 
-    /// Bytes that were not decoded cannot be compared, and may only look as if they had a schema.
-    pub async fn warn_of_foreign_id(&mut self, id: i32, part: Part, source: &str) -> Result<(), Failure> {
-        let is_foreign = self.related_versions(part, source).await?.iter().all(|it| it.id != id);
-        if self.warned.len() < MAX_WARNINGS && is_foreign && self.warned.insert(id) {
-            complain!(
-                "WARN a {} seems to have the schema ID {id}, which is no version of {}. If it comes from another \
-                 registry, consumers will misread it; copy with `consume --json` without --raw to translate the IDs",
-                part_name(part),
-                topic_subject(self.topic, part)
-            );
+    /// For bytes without decoded JSON to compare: whether their ID names a type that the topic's subject never had.
+    /// Without a subject, the bytes may only look as if they had a schema.
+    pub async fn is_foreign(&mut self, framed: &Framed<'_>, part: Part, source: &str) -> Result<bool, Failure> {
+        let versions = self.related_versions(part, source).await?;
+        if versions.is_empty() || versions.iter().any(|it| SchemaId::Id(it.id) == framed.id) {
+            return Ok(false);
         }
-        Ok(())
+        let subject = topic_subject(self.topic, part);
+        let type_of = |schema: &Schema| (schema.format(), schema.record_name(&framed.payload()));
+        let Some(named) = self.decoder.schema(&subject, framed.id).await?.map(type_of) else { return Ok(false) };
+        // The ID may be that of a deleted version.
+        for version in versions {
+            if self.decoder.schema(&subject, SchemaId::Id(version.id)).await?.is_some_and(|it| type_of(it) == named) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// The versions of the target topic's subject, and then those of the source topic's.

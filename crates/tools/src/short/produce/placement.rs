@@ -43,6 +43,7 @@ pub struct Placement<'a> {
     fallback: KeyHash,
     /// The original partitions and keys of the first copies, until they have decided the `fallback`.
     copied_keys: Option<BTreeSet<(i32, Bytes)>>,
+    has_seen_key: bool,
     has_seen_tombstone: bool,
     has_moved_copy: bool,
 }
@@ -67,6 +68,7 @@ impl<'a> Placement<'a> {
             sample: None,
             fallback: KeyHash::Murmur2,
             copied_keys: (!is_fixed && partitions > 1).then(BTreeSet::new),
+            has_seen_key: false,
             has_seen_tombstone: false,
             has_moved_copy: false,
         }
@@ -91,6 +93,20 @@ impl<'a> Placement<'a> {
             return false;
         }
         has_rival
+    }
+
+    /// Like [`learn_from_copy`](Self::learn_from_copy), but there is no doubt if the topic's own keys decide.
+    pub async fn needs_later_keys(&mut self, record: &ProducerRecord) -> Result<bool, Failure> {
+        if !self.learn_from_copy(record) {
+            return Ok(false);
+        }
+        if self.sample.is_none() {
+            self.sample = self.read_sample(record.key.as_deref().unwrap_or_default()).await?;
+        }
+        if self.sample.as_ref().is_some_and(|sample| sample.evident_hash().is_some()) {
+            self.stop_learning();
+        }
+        Ok(self.copied_keys.is_some())
     }
 
     pub fn stop_learning(&mut self) {
@@ -120,7 +136,7 @@ impl<'a> Placement<'a> {
         let partition = match &record.key {
             _ if self.arguments.keep_partitions => return Ok(record.partition),
             _ if self.arguments.partition.is_some() || self.has_class => return Ok(self.arguments.partition),
-            Some(key) if count > 1 => match self.hash_for(key, count).await? {
+            Some(key) if count > 1 => match self.hash_for(key).await? {
                 // librdkafka does not hash an empty key.
                 KeyHash::Crc32 if key.is_empty() && like_original.is_some() => like_original,
                 hash => Some(hash.partition(key, count)),
@@ -154,9 +170,12 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    async fn hash_for(&mut self, key: &Bytes, count: i32) -> Result<KeyHash, Failure> {
-        if self.hash.is_none() && self.sample.is_none() {
-            self.sample = Some(self.read_sample(key, count).await?);
+    async fn hash_for(&mut self, key: &Bytes) -> Result<KeyHash, Failure> {
+        if self.hash.is_none() && !std::mem::replace(&mut self.has_seen_key, true) {
+            if self.sample.is_none() {
+                self.sample = self.read_sample(key).await?;
+            }
+            self.report_hash();
         }
         // Added partitions move keys, as with any producer.
         let sampled = self.sample.as_ref().and_then(|sample| match sample.may_have_grown() {
@@ -166,16 +185,23 @@ impl<'a> Placement<'a> {
         Ok(self.hash.or(sampled).unwrap_or(self.fallback))
     }
 
-    /// Also says which hash follows from it, unless that is Java's without a doubt.
-    async fn read_sample(&self, key: &Bytes, count: i32) -> Result<KeySample, Failure> {
-        let (topic, fallback) = (self.topic, self.fallback);
-        let sample = match self.client.sample_keys(topic, count, key).await {
-            Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
-                let why = format!("you may not read {topic} to see how its producers hash keys");
-                complain!("WARN keys are hashed with {}, because {why}; --partitioner sets the hash", fallback.name());
-                return Ok(KeySample::of(std::iter::empty(), count));
-            }
-            sample => sample?,
+    /// `None` if the user may not read the topic.
+    async fn read_sample(&self, key: &[u8]) -> Result<Option<KeySample>, Failure> {
+        match self.client.sample_keys(self.topic, self.count(), key).await {
+            Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(None),
+            sample => Ok(Some(sample?)),
+        }
+    }
+
+    /// Says which hash follows from the sample, unless that is Java's without a doubt.
+    fn report_hash(&self) {
+        let Placement { topic, fallback, .. } = *self;
+        let Some(sample) = &self.sample else {
+            let why = format!("you may not read {topic} to see how its producers hash keys");
+            return complain!(
+                "WARN keys are hashed with {}, because {why}; --partitioner sets the hash",
+                fallback.name()
+            );
         };
         let hash = sample.evident_hash().unwrap_or(fallback);
         let (keys, misses) = (sample.key_count(), sample.misses(hash));
@@ -188,6 +214,5 @@ impl<'a> Placement<'a> {
         } else if hash != KeyHash::Murmur2 && keys > 0 {
             complain!("Keys are hashed with {}, like the latest records of {topic}.", hash.name());
         }
-        Ok(sample)
     }
 }

@@ -19,6 +19,9 @@ use crate::schema_registry::part_name;
 use crate::short::json_numbers::is_same;
 use crate::short::record_line::{Meaning, Source, UsesSchema};
 
+/// Binary data without a schema can seem to have any number of IDs.
+const MAX_REPORTED_IDS: usize = 10;
+
 pub struct Schemas<'a> {
     arguments: &'a Arguments,
     target: &'a Target,
@@ -26,13 +29,16 @@ pub struct Schemas<'a> {
     is_looked_up: bool,
     /// `None` without a registry.
     encoder: Option<Encoder>,
-    /// Set by the first copy that needs it. The error says why there is no registry.
-    copies: Option<Result<Copies<'a>, String>>,
+    /// Set by the first copy that needs it. It is `Ok(None)` if no registry is known.
+    copies: Option<Result<Option<Copies<'a>>, String>>,
     /// Whether copies keep their schema IDs without a check.
     keeps_ids: bool,
+    /// Whether the registry is asked about bytes that were not decoded. That ends at its first error.
     checks_undecoded: bool,
     /// The source topics and IDs of copies whose originals are in this cluster.
     local_ids: BTreeSet<(Option<String>, SchemaId)>,
+    /// Those of copies that keep their IDs although their meaning is unknown.
+    unchecked_ids: BTreeSet<(Option<String>, SchemaId)>,
     has_changed_type: bool,
 }
 
@@ -47,8 +53,9 @@ impl<'a> Schemas<'a> {
             encoder: None,
             copies: None,
             keeps_ids,
-            checks_undecoded: !keeps_ids,
+            checks_undecoded: true,
             local_ids: BTreeSet::new(),
+            unchecked_ids: BTreeSet::new(),
             has_changed_type: false,
         }
     }
@@ -111,7 +118,6 @@ impl<'a> Schemas<'a> {
     ) -> Result<(), Failure> {
         let name = part_name(part);
         let topic = &self.arguments.topic;
-        let source_topic = source.topic.as_deref().unwrap_or(topic);
         match uses_schema {
             UsesSchema::IfRegistered => drop(self.encode_with_latest(record, part, None).await?),
             UsesSchema::Always(type_name) => {
@@ -133,15 +139,7 @@ impl<'a> Schemas<'a> {
                     ))
                 })?
             }
-            UsesSchema::Unknown if self.checks_undecoded => {
-                if let Some(Framed { id: SchemaId::Id(id @ 1..), .. }) = framed(record, part)
-                    && let Err(why) =
-                        async { self.copies().await?.warn_of_foreign_id(id, part, source_topic).await }.await
-                {
-                    complain!("WARN a {name} seems to have the schema ID {id}, which is kept without a check: {why}");
-                    self.checks_undecoded = false;
-                }
-            }
+            UsesSchema::Unknown if !self.keeps_ids => self.copy_undecoded(record, part, source).await?,
             UsesSchema::Never | UsesSchema::Copied(_) | UsesSchema::Unknown => {}
         }
         Ok(())
@@ -181,7 +179,17 @@ impl<'a> Schemas<'a> {
             return Ok(());
         }
         let source_topic = source.topic.as_deref().unwrap_or(&self.arguments.topic);
-        match async { self.copies().await?.adopt(record, part, source_topic, meaning).await }.await {
+        let adopted = match self.copies().await {
+            Ok(Some(copies)) => copies.adopt(record, part, source_topic, meaning).await,
+            // Clusters often share an external registry.
+            Ok(None) => {
+                let why = "the cluster has no schema registry that you can look up; --registry URL names one";
+                self.warn_of_kept_id(record, part, source, why).await;
+                return Ok(());
+            }
+            Err(failure) => Err(failure),
+        };
+        match adopted {
             Ok(true) => return Ok(()),
             Ok(false) => {}
             // A copy within a cluster needs no registry.
@@ -207,6 +215,55 @@ impl<'a> Schemas<'a> {
         Err(Failure::Message(format!("schema {id} {change}; {remedy}")))
     }
 
+    /// Keeps the bytes, unless the registry shows that consumers would misread them.
+    async fn copy_undecoded(&mut self, record: &ProducerRecord, part: Part, source: &Source) -> Result<(), Failure> {
+        let Some(framed @ Framed { id: SchemaId::Id(id @ 1..), .. }) = framed(record, part) else { return Ok(()) };
+        let origin = (source.topic.clone(), framed.id);
+        if self.local_ids.contains(&origin) {
+            return Ok(());
+        }
+        let topic = &self.arguments.topic;
+        let is_foreign = match (self.checks_undecoded, self.copies().await) {
+            (true, Ok(Some(copies))) => {
+                copies.is_foreign(&framed, part, source.topic.as_deref().unwrap_or(topic)).await
+            }
+            (true, Err(failure)) => Err(failure),
+            _ => Ok(false),
+        };
+        let remedy = "the lines of `consume --json` without --raw get the target's IDs";
+        match is_foreign {
+            Ok(true) if has_original(self.client, record, part, source).await => self.local_ids.extend([origin]),
+            Ok(true) => {
+                let name = part_name(part);
+                return Err(Failure::Message(format!(
+                    "the {name} has the schema ID {id}, which names another type here than the subject {topic}-{name}; \
+                     {remedy}, and `produce --raw` keeps the ID"
+                )));
+            }
+            Ok(false) => self.warn_of_kept_id(record, part, source, &format!("it was not decoded; {remedy}")).await,
+            Err(failure) => {
+                self.checks_undecoded = false;
+                self.warn_of_kept_id(record, part, source, &failure.to_string()).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Warns once for each ID, unless the copy stays in its cluster.
+    async fn warn_of_kept_id(&mut self, record: &ProducerRecord, part: Part, source: &Source, why: &str) {
+        if let Some(Framed { id, .. }) = framed(record, part)
+            && self.unchecked_ids.len() < MAX_REPORTED_IDS
+            && self.unchecked_ids.insert((source.topic.clone(), id))
+            && !has_original(self.client, record, part, source).await
+        {
+            complain!(
+                "WARN a {} seems to have the schema ID {id}, so consumers will misread it unless their registry has the \
+                 original's IDs. It is kept without a check: {why}",
+                part_name(part)
+            );
+        }
+    }
+
     /// For a part that the latest schema has encoded. As in Avro's schema resolution, namespaces may differ.
     fn changed_type(&self, record: &ProducerRecord, part: Part, original: Option<&str>) -> Option<String> {
         let original = original?;
@@ -214,15 +271,15 @@ impl<'a> Schemas<'a> {
         (name.rsplit('.').next() != original.rsplit('.').next()).then(|| format!("from {original} to {name}"))
     }
 
-    async fn copies(&mut self) -> Result<&mut Copies<'a>, Failure> {
+    async fn copies(&mut self) -> Result<Option<&mut Copies<'a>>, Failure> {
         let copies = match &mut self.copies {
             Some(copies) => copies,
             unset => unset.insert(match self.arguments.client.registry(self.target, self.client).await {
-                Ok(Some(registry)) => Ok(Copies::new(&self.arguments.topic, registry)),
-                Ok(None) => Err("the cluster has no schema registry; --registry URL names one".to_owned()),
+                Ok(registry) => Ok(registry.map(|registry| Copies::new(&self.arguments.topic, registry))),
+                Err(Failure::Client(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => Ok(None),
                 Err(failure) => Err(failure.to_string()),
             }),
         };
-        copies.as_mut().map_err(|why| Failure::Message(why.clone()))
+        copies.as_mut().map(Option::as_mut).map_err(|why| Failure::Message(why.clone()))
     }
 }
