@@ -30,9 +30,11 @@ fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
     let (cluster, memory) = with_memory(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     fail(&memory, FaultTarget::Sync);
-    let appended = cluster.manager(1).append(AT, batch(&["b"]), Acks::All, AppendOrigin::Client).unwrap();
-    let outcome = cluster.committed(1, appended, Duration::from_secs(20));
+    // A background sync may fail first, and then the append itself is rejected.
+    let outcome = cluster.produce(1, Acks::All, &["b"]);
     assert_eq!(outcome, Err(AppendError::Storage), "never acknowledged by a second try");
+    await_condition("the replica is offline", || cluster.state(1).role == ReplicaRole::Idle);
+    await_condition("the failure is reported", || !cluster.controller.offline().is_empty());
     assert_eq!(cluster.controller.offline(), [DirectoryId(Uuid([1; 16]))]);
     assert!(cluster.manager(1).directory_ids().is_empty());
     let described = cluster.manager(1).describe_directories();
@@ -58,7 +60,7 @@ fn a_failed_write_returns_a_storage_error() {
     fail(&memory, FaultTarget::Write);
     assert_eq!(cluster.produce(1, Acks::All, &["b"]), Err(AppendError::Storage));
     await_condition("the replica is offline", || cluster.state(1).role == ReplicaRole::Idle);
-    assert_eq!(cluster.controller.offline().len(), 1);
+    await_condition("the failure is reported", || cluster.controller.offline().len() == 1);
 }
 
 #[test]
