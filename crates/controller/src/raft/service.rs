@@ -126,7 +126,8 @@ impl raft_server::Raft for RaftService {
         if let (Some(index), Ok(_)) = (target, &reply) {
             self.quorum.node.catch_up.offer_target(index);
         }
-        Ok(Response::new(append_reply_to_pb(&reply)))
+        let lease_ms = self.quorum.node.timeouts.extended_lease().as_millis() as u64;
+        Ok(Response::new(pb::AppendEntriesReply { lease_ms, ..append_reply_to_pb(&reply) }))
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Result<Response<pb::VoteReply>, Status> {

@@ -115,6 +115,9 @@ pub struct AppendEntriesRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AppendEntriesReply {
+    /// How long the follower now rejects candidates. Release 0.4.0 and earlier send 0.
+    #[prost(uint64, tag = "5")]
+    pub lease_ms: u64,
     #[prost(oneof = "append_entries_reply::Result", tags = "1, 2, 3, 4")]
     pub result: ::core::option::Option<append_entries_reply::Result>,
 }

@@ -24,6 +24,7 @@ use raftsman_rpc::raft::raft_client::RaftClient;
 use tonic::{Code, Response, Status};
 
 use crate::raft::env::{Channel, random, timeout};
+use crate::raft::node::timeouts::Timeouts;
 use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
@@ -51,6 +52,7 @@ pub(super) struct Transport {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
     pub contacts: Arc<Contacts>,
+    pub timeouts: Arc<Timeouts>,
     pub acknowledgements: Arc<Acknowledgements>,
     pub log: LogStore,
     pub peers: Arc<Peers>,
@@ -172,6 +174,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let reply = self.call(peers, |mut client| async move { client.append_entries(request).await });
         let reply = reply.await.map_err(unreachable)?;
         contacts.record_response(self.target);
+        self.shared.timeouts.note_lease(self.target, Duration::from_millis(reply.lease_ms));
         let result = append_reply_from_pb(&reply, rpc.prev_log_id, rpc.last_log_id()).map_err(unreachable)?;
         match result {
             Ok(last) => {

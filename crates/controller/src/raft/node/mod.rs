@@ -73,7 +73,7 @@ pub(crate) struct RaftNode {
     pub(super) catch_up: CatchUp,
     pub(super) acknowledgements: Arc<Acknowledgements>,
     pub(super) leaders: Leaders,
-    pub timeouts: Timeouts,
+    pub timeouts: Arc<Timeouts>,
     pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
@@ -138,6 +138,7 @@ impl RaftNode {
             identity: identity.clone(),
             address_book: address_book.clone(),
             contacts: contacts.clone(),
+            timeouts: Arc::new(Timeouts::new(&config.raft)),
             peers: peers.clone(),
             bulk_peers: Peers::new(config.controller_security.clone()),
         });
@@ -158,6 +159,7 @@ impl RaftNode {
         raft.runtime_config().elect(is_new);
         Ok(Arc::new(RaftNode {
             raft,
+            timeouts: transport.timeouts.clone(),
             transport,
             log,
             identity,
@@ -169,7 +171,6 @@ impl RaftNode {
             catch_up: CatchUp::new(),
             acknowledgements,
             leaders: Leaders::default(),
-            timeouts: Timeouts::new(&config.raft),
             limits: config.defaults.limits,
             unclean_elections: Counter::default(),
             failure: watch::Sender::new(None),

@@ -96,7 +96,9 @@ impl RaftNode {
         self.leaders.lost.send_if_modified(|before| std::mem::replace(before, lost) != lost);
         let pace = self.timeouts.pace();
         set_pace(match (leads, lost) {
-            (true, None) => pace * f64::from(LEADER_PACE),
+            (true, None) => {
+                self.timeouts.leader_pace(metrics.membership_config.membership(), metrics.id) * f64::from(LEADER_PACE)
+            }
             // The pauses between its probes must outlast its followers' leases, or they could never vote for another.
             (true, Some(_)) => pace.max(self.timeouts.longest_lease().div_duration_f64(lease)),
             (false, _) => pace,

@@ -9,6 +9,7 @@ use raftsman_rpc::raft::Fitness;
 
 use crate::config::RaftTimings;
 use crate::raft::env::{extend, slowdown};
+use crate::raft::types::voter_sets::is_majority;
 use crate::raft::types::{LogId, Membership, RaftId};
 
 /// The longest round trip and the longest flush for which the timeouts are extended.
@@ -34,6 +35,8 @@ struct Delays {
     flush_time: Duration,
     /// The longest lease among the voters that respond.
     longest_lease: Duration,
+    /// The lease that each member reported last.
+    leases: BTreeMap<RaftId, Duration>,
 }
 
 impl Delays {
@@ -57,6 +60,17 @@ impl Delays {
         };
         self.flush_time = membership.get_joint_config().iter().filter_map(of_majority).max().unwrap_or_default();
         self.longest_lease = positions.iter().map(|it| it.lease).max().unwrap_or_default();
+        self.leases.retain(|id, _| membership.get_node(id).is_some());
+        self.leases.extend(positions.iter().map(|it| (it.id, it.lease)));
+    }
+
+    /// How soon the followers can replace a silent leader, if they are a majority. A follower votes for a candidate after
+    /// one lease, and becomes a candidate within two.
+    fn time_to_replace(&self, membership: &Membership, leader: RaftId) -> Option<Duration> {
+        let lease = |id| self.leases.get(&id).copied().unwrap_or_default();
+        let leases = || membership.voter_ids().filter(|id| *id != leader).map(lease);
+        let has_votes = |after: &Duration| is_majority(membership, |id| id != leader && lease(id) <= *after);
+        Some(leases().filter(has_votes).min()?.max(2 * leases().min()?))
     }
 
     /// The round-trip time to the farthest voter. A single sample may include the time to connect, and does not count.
@@ -116,6 +130,18 @@ impl Timeouts {
         self.measured_pace().max(slowdown().into())
     }
 
+    pub(in crate::raft) fn note_lease(&self, follower: RaftId, lease: Duration) {
+        self.delays.lock().leases.insert(follower, lease);
+    }
+
+    /// A leader waits two leases for its majority. A shortage of CPU must not extend that beyond the election of a
+    /// successor, because the leader keeps renewing the sessions of the brokers that reach it.
+    pub(in crate::raft) fn leader_pace(&self, membership: &Membership, leader: RaftId) -> f64 {
+        let limit = self.delays.lock().time_to_replace(membership, leader);
+        let limit = limit.map_or(f64::MAX, |limit| limit.div_duration_f64(2 * self.lease));
+        self.measured_pace().max(limit.min(slowdown().into()))
+    }
+
     /// The factor that the network and the disks require. A voter flushes twice before it acknowledges a new leader.
     pub(in crate::raft) fn measured_pace(&self) -> f64 {
         let delays = self.delays.lock();
@@ -150,6 +176,20 @@ mod tests {
         };
         assert_eq!([900, 240, 300, 300, 300, 300].map(|ms| after(&[(1, 1), (2, ms)])), [0, 240, 240, 240, 300, 300]);
         assert_eq!([(); 3].map(|()| after(&[(1, 1)])), [300, 1, 1], "the far voter is gone");
+    }
+
+    #[test]
+    fn the_quickest_majority_of_followers_replaces_a_leader() {
+        let with = |leases: &[u64]| {
+            let leases = BTreeMap::from_iter((2..).zip(leases.iter().copied().map(Duration::from_millis)));
+            let voters = Membership::new_with_defaults(vec![leases.keys().copied().chain([1]).collect()], []);
+            Delays { leases, ..Delays::default() }.time_to_replace(&voters, 1).map(|time| time.as_millis())
+        };
+        assert_eq!(with(&[400, 400]), Some(800));
+        assert_eq!(with(&[400, 4000]), Some(4000));
+        assert_eq!(with(&[4000, 4000]), Some(8000));
+        assert_eq!(with(&[400, 4000, 400, 400]), Some(800));
+        assert_eq!(with(&[400]), None);
     }
 
     #[test]

@@ -33,8 +33,8 @@ pub(super) struct Executor {
     pub now: Duration,
     pub rng: StdRng,
     pub current: ProcessId,
-    /// The factor by which all processes extend their timeouts.
-    pub slowdown: u32,
+    /// The processes that are short of CPU, and extend their timeouts.
+    pub starved: BTreeSet<ProcessId>,
     pub paused: BTreeSet<ProcessId>,
     last_id: u64,
     tasks: BTreeMap<TaskId, (BoxFuture<'static, ()>, Waker)>,
@@ -130,7 +130,7 @@ pub(super) fn run<T: Send + 'static>(seed: u64, scenario: impl Future<Output = T
         now: Duration::ZERO,
         rng: StdRng::seed_from_u64(seed),
         current: OUTSIDE,
-        slowdown: 1,
+        starved: BTreeSet::new(),
         paused: BTreeSet::new(),
         last_id: 0,
         tasks: BTreeMap::new(),

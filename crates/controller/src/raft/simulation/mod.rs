@@ -169,7 +169,7 @@ fn starved_controllers_keep_their_leader() {
     for_each_seed(async || {
         let cluster = formed_cluster().await;
         let (term, leader) = cluster.leader().unwrap();
-        executor::with(|it| it.slowdown = 10);
+        executor::with(|it| it.starved.extend(cluster.ids()));
         sleep(millis(300..400)).await;
         for _ in 0..15 {
             // The brokers' heartbeats are late too.
@@ -182,5 +182,19 @@ fn starved_controllers_keep_their_leader() {
         executor::with(|it| it.paused.clear());
         cluster.expect_recovery().await;
         assert_eq!(cluster.leader(), Some((term, leader)));
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_starved_leader_that_is_cut_off_resigns_as_soon_as_any_other() {
+    for_each_seed(async || {
+        let mut cluster = formed_cluster().await;
+        let (_, leader) = cluster.leader().unwrap();
+        executor::with(|it| it.starved.insert(leader));
+        sleep(millis(500..2000)).await;
+        cluster.inject(Fault::Isolation, leader);
+        sleep(Duration::from_millis(1100)).await;
+        assert_eq!(cluster.running[&leader].node.state().leads_in_term, None);
     });
 }

@@ -22,7 +22,7 @@ pub(crate) fn uptime() -> Duration {
 }
 
 pub(crate) fn slowdown() -> u32 {
-    if is_running() { with(|it| it.slowdown) } else { real::slowdown() }
+    if is_running() { with(|it| if it.starved.contains(&it.current) { 10 } else { 1 }) } else { real::slowdown() }
 }
 
 pub(crate) fn rng() -> Random {

@@ -174,7 +174,7 @@ pub(in crate::raft) fn append_reply_to_pb(reply: &AppendResult<TypeConfig>) -> p
         Err(AppendError::Conflict { .. }) => Kind::Conflict(pb::Blank {}),
         Err(AppendError::HigherVote(vote)) => Kind::HigherVote(vote_to_pb(vote)),
     };
-    pb::AppendEntriesReply { result: Some(result) }
+    pb::AppendEntriesReply { result: Some(result), lease_ms: 0 }
 }
 
 /// Converts the reply to a request whose entries follow `previous` and end with `last`.
