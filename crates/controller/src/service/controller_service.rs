@@ -156,6 +156,8 @@ impl controller_server::Controller for ControllerService {
         &self,
         request: Request<Streaming<pb::BrokerHeartbeat>>,
     ) -> Result<Response<session::Replies>, Status> {
+        // Only the first heartbeat would name the broker, and a standby does not read it.
+        self.quorum.node.note_caller(BrokerId::NONE);
         if self.states.borrow().leads_in_term.is_none() {
             return Err(reply::not_active(self.leader_address().as_deref()));
         }

@@ -40,14 +40,16 @@ pub(crate) async fn survey_while_leading(
 }
 
 /// Transfers the leadership while this controller misses brokers, and one of them keeps asking a standby for it. This
-/// covers brokers that are fenced or have never registered, whose sessions cannot expire.
+/// covers brokers that are fenced or have never registered, whose sessions cannot expire. It also covers a new active
+/// controller that no broker reaches, which would otherwise take them all for late.
 async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Receiver<QuorumState>) {
-    let (mut polls, mut term) = (0, None);
+    let (mut polls, mut term, mut was_reached) = (0, None, false);
     let (mut allowed_at, mut backoff) = (Instant::now(), STRANDED_BACKOFF.0);
     while states.wait_for(|state| state.leads_in_term.is_some() && state.members.len() > 1).await.is_ok() {
         let is_same_term = std::mem::replace(&mut term, states.borrow().leads_in_term) == term;
+        was_reached = (was_reached && is_same_term) || quorum.node.has_recent_callers();
         let is_stranded = is_same_term
-            && misses_brokers(&quorum.node.feed().image(), quorum.node.node_id())
+            && (!was_reached || misses_brokers(&quorum.node.feed().image(), quorum.node.node_id()))
             && quorum.node.stranded_brokers().await.iter().any(|id| !quorum.node.feed().image().is_active(*id));
         polls = if is_stranded { polls + 1 } else { 0 };
         if polls >= STRANDED_POLLS * slowdown() && Instant::now() >= allowed_at {

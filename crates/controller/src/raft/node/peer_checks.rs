@@ -29,6 +29,10 @@ impl RaftNode {
         self.callers.note(broker);
     }
 
+    pub fn has_recent_callers(&self) -> bool {
+        !self.callers.recent().is_empty()
+    }
+
     /// Returns the brokers that have recently contacted a voter that could lead, but not this controller.
     pub async fn stranded_brokers(&self) -> Vec<BrokerId> {
         let members = self.describe_other_voters(false, extend(TIMEOUT)).await;
