@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_net::overload::extend;
 use raftsman_net::runtime::{BoxFuture, block_on, boxed, current_thread};
 use raftsman_net::{ControllerLimiter, NetworkMetrics};
 use tokio::runtime::{Handle, Runtime};
@@ -387,7 +388,8 @@ impl ControllerHandle {
         let Some(quorum) = self.quorum.upgrade().filter(|_| own.voters > 1) else { return };
         quorum.election.prepare_to_stop();
         let has_successor = |now: &ControllerHealth| now.active_controller.is_some_and(|id| id != own.node_id);
-        if own.is_active && tokio::time::timeout(HANDOVER_TIMEOUT, health.wait_for(has_successor)).await.is_ok() {
+        if own.is_active && tokio::time::timeout(extend(HANDOVER_TIMEOUT), health.wait_for(has_successor)).await.is_ok()
+        {
             // The brokers find the successor through their heartbeats.
             tokio::time::sleep(HEARTBEAT_INTERVAL).await;
         }

@@ -63,13 +63,13 @@ impl Lateness {
     fn record(&mut self, now: MonotonicTime, sample: Duration) -> u32 {
         if now >= self.window_ends {
             let mean = std::mem::take(&mut self.sum) / f64::from(std::mem::take(&mut self.count).max(1));
-            self.sustained = mean.min(self.previous_mean).max(self.sustained * 0.95);
+            self.sustained = mean.min(self.previous_mean).clamp(self.sustained * 0.95, MAX_SLOWDOWN.into());
             self.previous_mean = mean;
             self.window_ends = now + WINDOW;
         }
         self.sum += sample.min(MAX_SAMPLE).div_duration_f64(UNIT).powi(2);
         self.count += 1;
-        (self.sustained as u32).clamp(1, MAX_SLOWDOWN)
+        (self.sustained as u32).max(1)
     }
 }
 
@@ -94,7 +94,7 @@ mod tests {
         assert_eq!(after(50, 1), [1; 50], "a single pause");
         assert_eq!(after(12, 56)[11], 5);
         assert_eq!(after(4, 5000)[3], MAX_SLOWDOWN);
-        let recovery = after(250, 0);
-        assert_eq!([recovery[10], recovery[249]], [MAX_SLOWDOWN, 1]);
+        let recovery = after(140, 0);
+        assert_eq!([recovery[8], recovery[139]], [9, 1]);
     }
 }

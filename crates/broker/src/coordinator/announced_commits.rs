@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_coordinator::transactions::Request;
+use raftsman_net::overload::extend;
 use raftsman_types::ProducerId;
 use tokio::sync::oneshot;
 
@@ -29,7 +30,7 @@ impl AnnouncedCommits {
         self.0.lock().insert(producer, sender);
         let expected = self.0.clone();
         tokio::spawn(async move {
-            if tokio::time::timeout(OVERDUE_AFTER, arrived).await.is_err() {
+            if tokio::time::timeout(extend(OVERDUE_AFTER), arrived).await.is_err() {
                 expected.lock().remove(&producer);
                 on_overdue();
             }

@@ -16,7 +16,7 @@ use raftsman_rpc::raft::Fitness;
 use tokio::sync::{Notify, RwLock, RwLockReadGuard, mpsc};
 
 use self::succession::{Effect, Event, Succession, View};
-use crate::raft::env::{Dial, Instant, dial, sleep, slowdown, spawn, timeout};
+use crate::raft::env::{Dial, Instant, dial, extend, sleep, slowdown, spawn, timeout};
 use crate::raft::network::Network;
 use crate::raft::node::RaftNode;
 use crate::raft::node::state::current_leader;
@@ -190,12 +190,12 @@ impl Election {
     }
 
     async fn pause_admin_requests(&self) {
-        let Ok(paused) = timeout(DRAIN_TIMEOUT, self.admission.clone().write_owned()).await else { return };
+        let Ok(paused) = timeout(extend(DRAIN_TIMEOUT), self.admission.clone().write_owned()).await else { return };
         let mut metrics = self.node.metrics();
         spawn(async move {
             let has_successor = |now: &Metrics| now.current_leader.is_some_and(|leader| leader != now.id);
             // The requests also continue if the transfer has failed.
-            let _ = timeout(TRANSFER_TIMEOUT, metrics.wait_for(has_successor)).await;
+            let _ = timeout(extend(TRANSFER_TIMEOUT), metrics.wait_for(has_successor)).await;
             drop(paused);
         });
     }
