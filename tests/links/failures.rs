@@ -56,6 +56,27 @@ fn deleted_recreated_and_expired_sources_stop_only_their_topics() {
 }
 
 #[test]
+fn health_fails_while_a_recopy_waits_for_its_source_topic() {
+    let (source, old) = start(&[]);
+    let (_destination, new) = start(&[]);
+    old.write("orders", "a b");
+    new.follow(&old, "");
+    new.wait_for_row("orders 0 following 2 2 0");
+    // A link that has noticed the deletion rejects a recopy.
+    new.run("link pause east");
+    new.wait_for_row("orders 0 paused");
+    source.tools().delete_topic("orders");
+    new.wait_for_output("link recopy east --topic orders --timeout-ms 1500", "The old copy is kept");
+    new.run("link resume east");
+    new.wait_for_row("The old copy is kept");
+    assert_has(&new.failing_health_check(), &["Link error: east: orders: The old copy is kept"]);
+
+    old.write("orders", "x");
+    new.wait_for_row("orders 0 following 1 1 0");
+    raftsman_testkit::wait_until("health passes", WAIT_TIMEOUT, || new.try_run("health").is_ok());
+}
+
+#[test]
 fn a_source_that_returns_from_an_old_disk_image_is_detected() {
     let ((mut source, old), (_destination, new)) = (start(&[]), start(&[]));
     let write_both = |values| ["shorter", "rewritten"].map(|topic| old.write(topic, values));
