@@ -166,6 +166,10 @@ fn the_check_rejects_settings_that_contradict_the_data_of_a_running_node() {
     check(&["node.id=2", &format!("controller.quorum.voters={voters}")], false, "says node.id=1");
     check(&["metadata.log.dir=new"], false, "set metadata.log.dir=");
     check(&[&format!("log.dirs={},new", node.data().display())], true, "are valid");
+    std::os::unix::fs::symlink("new", node.directory().join("link")).unwrap();
+    for alias in ["other/../new", "link"] {
+        check(&[&format!("log.dirs={},new,{alias}", node.data().display())], false, "are the same directory");
+    }
     assert!(!node.directory().join("new").exists());
 
     let copy = node.directory().join("copy");
@@ -178,6 +182,44 @@ fn the_check_rejects_settings_that_contradict_the_data_of_a_running_node() {
         std::fs::create_dir_all(copy.join("__cluster_metadata-0").join(emptied)).unwrap();
     }
     check(&["log.dirs=copy"], false, "has no metadata log");
+}
+
+#[test]
+fn the_check_reads_the_metadata_log_and_leaves_it_unchanged() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    cluster.tools().create_topic("orders", 1, 1);
+    let node = cluster.node(1);
+    node.write_settings_file();
+    node.stop(WAIT_TIMEOUT);
+    let store = node.data().join("__cluster_metadata-0/store");
+    let check = |setting: &str, temporary: &str, is_success: bool, words: &str| {
+        let before = std::fs::read(store.join("db")).unwrap();
+        let mut command = RunningCommand::start(&["server", "--check", "--override", setting], |command| {
+            command.arg(node.settings_file()).env("TMPDIR", node.directory().join(temporary));
+        });
+        let status = command.wait(WAIT_TIMEOUT);
+        assert!(status.success() == is_success && command.output().contains(words), "{words}: {}", command.output());
+        assert!(std::fs::read(store.join("db")).unwrap() == before, "{words}");
+    };
+    check("node.id=1", "", true, "are valid");
+    check("node.id=1", "missing", true, "was not checked");
+
+    let identity = node.data().join("meta.properties");
+    let text = std::fs::read_to_string(&identity).unwrap();
+    let cluster_id = text.lines().find(|line| line.starts_with("cluster.id=")).unwrap();
+    std::fs::write(&identity, text.replace(cluster_id, "cluster.id=kVTQiJDNRlSb4ZNXo2IT5A")).unwrap();
+    std::fs::remove_file(node.data().join("raftsman-identity")).unwrap();
+    check("node.id=1", "", false, "it belongs to cluster");
+    std::fs::write(&identity, text).unwrap();
+
+    std::fs::write(store.join("db"), "").unwrap();
+    check("node.id=1", "", false, "raftsman quorum reform");
+    let voters = node.setting("controller.quorum.voters").expect("the quorum is static");
+    check(&format!("controller.quorum.voters={voters},2@127.0.0.1:1"), "", true, "rejoins as a new member");
+    std::fs::remove_dir_all(&store).unwrap();
+    std::fs::create_dir(&store).unwrap();
+    std::fs::write(store.join("db"), "").unwrap();
+    check("node.id=1", "", false, "has no metadata log");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::Args;
 use raftsman_config::process_environment;
 use raftsman_net::runtime::{block_on, current_thread};
-use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
+use raftsman_server::{MachineCheck, Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
 use raftsman_tools::output::{complain, say};
@@ -49,9 +49,12 @@ pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
 
 fn check(arguments: &ServerArguments) -> ExitCode {
     match validate_here(arguments) {
-        Ok(warnings) => {
+        Ok(MachineCheck { warnings, omission }) => {
             print_warnings(&warnings);
-            say!("The settings are valid.");
+            match omission {
+                None => say!("The settings are valid."),
+                Some(omission) => say!("The settings have no errors, but {omission}."),
+            }
             ExitCode::SUCCESS
         }
         Err(failure) => {
@@ -72,12 +75,12 @@ pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
     Ok(warnings)
 }
 
-/// Like [`validate`], for this machine. The directories come first, because some settings are stored in them.
-fn validate_here(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
+/// Like [`validate`], for this machine.
+fn validate_here(arguments: &ServerArguments) -> Result<MachineCheck, Failure> {
     let (config, mut warnings) = load(arguments)?;
-    warnings.extend(raftsman_server::check_machine(&config).map_err(|error| Failure::Message(error.to_string()))?);
-    warnings.extend(raftsman_server::check_settings(&config)?);
-    Ok(warnings)
+    let found = raftsman_server::check_machine(&config).map_err(|error| Failure::Message(error.to_string()))?;
+    warnings.extend(found.warnings);
+    Ok(MachineCheck { warnings, omission: found.omission })
 }
 
 fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {

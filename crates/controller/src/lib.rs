@@ -45,5 +45,7 @@ pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, Se
 pub use controller::{Controller, ControllerHandle};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
-pub use raft::{LastState, METADATA_DIRECTORIES, QuorumNode, RaftMeasures, RunningController, StoppedController};
+pub use raft::{
+    Inspection, LastState, METADATA_DIRECTORIES, QuorumNode, RaftMeasures, RunningController, StoppedController,
+};
 pub use start_error::StartError;

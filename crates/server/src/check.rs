@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use raftsman_config::{ConfigError, ControllerBinding, ServerConfig, Warning};
+use raftsman_controller::{ControllerConfig, Inspection};
 use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::node;
 use rustix::fs::{Access, access};
 
-use crate::directories::{Directories, lacks_metadata, used_directories};
+use crate::directories::{Directories, used_directories};
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
@@ -21,46 +22,73 @@ use crate::wiring::{broker_config, controller_config};
 /// # Errors
 /// The first setting that would fail startup.
 pub fn check_settings(config: &ServerConfig) -> Result<Vec<Warning>, ConfigError> {
-    remote_config(config)?;
-    let security = NodeSecurity::load(config)?;
-    network(&config.settings, Machine::detect())?;
-    if config.roles.controller {
-        controller_config(config, &security, &Directories::default())?;
-    }
-    if config.roles.broker {
-        broker_config(config, &security, None)?;
-    }
+    derive(config, &Directories::default())?;
     Ok(http_port_clashes(config))
 }
 
-/// Compares the settings with this machine's data and addresses. Locks and writes nothing, so the node may be running.
-/// Missing addresses and write permissions are warnings, because the node may run on another machine or as another user.
+/// Returns the controller's settings, if the node is one.
+fn derive(config: &ServerConfig, directories: &Directories) -> Result<Option<ControllerConfig>, ConfigError> {
+    remote_config(config)?;
+    let security = NodeSecurity::load(config)?;
+    network(&config.settings, Machine::detect())?;
+    let controller = config.roles.controller.then(|| controller_config(config, &security, directories)).transpose()?;
+    if config.roles.broker {
+        broker_config(config, &security, None)?;
+    }
+    Ok(controller)
+}
+
+/// The result of a [`check_machine`] that has found no error.
+#[derive(Debug)]
+pub struct MachineCheck {
+    pub warnings: Vec<Warning>,
+    /// Says what was not checked, and why.
+    pub omission: Option<String>,
+}
+
+/// Like [`check_settings`], and compares the settings with this machine's data and addresses. Locks and changes no data,
+/// so the node may be running. Missing addresses and write permissions are warnings, because the node may run on another
+/// machine or as another user.
 ///
 /// # Errors
-/// The data directories would fail startup.
-pub fn check_machine(config: &ServerConfig) -> Result<Vec<Warning>, StartError> {
+/// The settings or the data would fail startup.
+pub fn check_machine(config: &ServerConfig) -> Result<MachineCheck, StartError> {
     let is_takeover = FromKafka::is_pending(config)?;
     let (log_dirs, metadata_log_dir) = used_directories(config)?;
     let directories = Directories::inspect(log_dirs, metadata_log_dir, config.node_id)?;
+    let controller = derive(config, &directories)?;
     let mut warnings = Vec::new();
+    let mut omission = None;
     if is_takeover {
-        warnings.push("the data is Kafka's, so a start takes it over: run `raftsman takeover --check`".to_owned());
-    } else if let Some(path) = metadata_log_dir.filter(|path| lacks_metadata(path))
-        && let Some(evidence) = directories.earlier_life()
-    {
-        let problem = format!(
-            "{} has no metadata log, but the node was in a cluster before: {evidence}. Check that all disks are \
-             mounted, and that metadata.log.dir is the same directory as before",
-            path.display()
-        );
-        if is_only_controller(config) {
-            return Err(ConfigError::Contradiction(problem).into());
+        omission =
+            Some("Kafka's data was not checked. A start takes it over: run `raftsman takeover --check`".to_owned());
+    } else if let Some(controller) = controller {
+        match Inspection::of(&controller) {
+            Inspection::Intact => {}
+            Inspection::Empty => warnings.extend(check_empty_metadata(config, &directories)?),
+            Inspection::Replaceable(problem) => warnings.push(problem),
+            Inspection::Unusable(problem) => return Err(raftsman_controller::StartError::Storage(problem).into()),
+            Inspection::Unknown(why) => {
+                omission =
+                    Some(format!("the metadata log in {} was not checked: {why}", controller.metadata_dir.display()));
+            }
         }
-        warnings.push(problem);
     }
     warnings.extend(config.directories().iter().filter_map(|path| why_unwritable(path)));
     warnings.extend(missing_addresses(config));
-    Ok(warnings.into_iter().map(Warning::Assumed).collect())
+    let warnings = warnings.into_iter().map(Warning::Assumed).chain(http_port_clashes(config)).collect();
+    Ok(MachineCheck { warnings, omission })
+}
+
+/// Returns a warning if the metadata log is lost, and other controllers may have it.
+fn check_empty_metadata(config: &ServerConfig, directories: &Directories) -> Result<Option<String>, ConfigError> {
+    let Some(evidence) = directories.earlier_life() else { return Ok(None) };
+    let problem = format!(
+        "{} has no metadata log, but the node was in a cluster before: {evidence}. Check that all disks are mounted, \
+         and that metadata.log.dir is the same directory as before",
+        config.metadata_log_dir.display()
+    );
+    if is_only_controller(config) { Err(ConfigError::Contradiction(problem)) } else { Ok(Some(problem)) }
 }
 
 /// Whether the settings name no other controller from which this one could copy the metadata.

@@ -1,6 +1,7 @@
 //! Opens and locks a node's data directories. New directories are formatted. Existing ones have a
 //! `meta.properties`, which must name this node and the same cluster.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -171,7 +172,12 @@ impl Directories {
         metadata_log_dir: Option<&Path>,
         node_id: i32,
     ) -> Result<Directories, DirectoriesError> {
+        let mut spellings = BTreeMap::new();
         Directories::collect(log_dirs, metadata_log_dir, node_id, &mut |directories, path| {
+            // At startup, the lock detects this.
+            if let Some(one) = spellings.insert(links::resolve(path), path.to_owned()) {
+                return Err(LinkError::SameDirectory { one, other: path.to_owned() }.into());
+            }
             if let Some(file) = path.ancestors().find(|it| it.exists() || it.is_symlink()).filter(|it| !it.is_dir()) {
                 return Err(DirectoriesError::NotDirectory { path: file.to_owned() });
             }
@@ -410,14 +416,6 @@ pub(crate) fn used_directories(config: &ServerConfig) -> Result<(&[PathBuf], Opt
 /// `None` if the directory cannot be read.
 fn has_metadata_log(path: &Path) -> Option<bool> {
     path.join(METADATA_DIRECTORY).join(METADATA_DIRECTORIES[0]).try_exists().ok()
-}
-
-/// Also true if the metadata log's directories have lost all their files, as a cleaner of `/tmp` leaves them.
-pub(crate) fn lacks_metadata(path: &Path) -> bool {
-    let is_directory = |entry: std::io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.path().is_dir());
-    let is_empty =
-        |name| path.join(METADATA_DIRECTORY).join(name).read_dir().is_ok_and(|mut files| files.all(is_directory));
-    has_metadata_log(path) == Some(false) || METADATA_DIRECTORIES.into_iter().all(is_empty)
 }
 
 /// Rejects a metadata directory without a metadata log if a log directory has one, as after reordering

@@ -39,7 +39,7 @@ mod users;
 mod wiring;
 
 pub use bind::BindError;
-pub use check::{check_machine, check_settings};
+pub use check::{MachineCheck, check_machine, check_settings};
 pub use directories::DirectoriesError;
 pub use initial_controllers::store_initial_controllers;
 pub use panics::end_process_at_panics;

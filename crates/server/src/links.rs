@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::fs::DanglingLink;
 
 use crate::layout::METADATA_DIRECTORY;
+
+/// As in Linux.
+const MAX_FOLLOWED_LINKS: usize = 40;
 
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
@@ -18,6 +21,33 @@ pub enum LinkError {
         one.display(), other.display()
     )]
     SameReplica { one: PathBuf, other: PathBuf },
+    #[error(
+        "{} and {} are the same directory: name it once in log.dirs, and spell it the same in metadata.log.dir",
+        one.display(), other.display()
+    )]
+    SameDirectory { one: PathBuf, other: PathBuf },
+}
+
+/// Like [`Path::canonicalize`], for a directory that may not exist yet.
+pub(crate) fn resolve(path: &Path) -> PathBuf {
+    let mut resolved = std::env::current_dir().unwrap_or_default();
+    follow(&mut resolved, path, &mut 0);
+    resolved
+}
+
+fn follow(resolved: &mut PathBuf, path: &Path, followed: &mut usize) {
+    for component in path.components() {
+        if component == Component::ParentDir {
+            resolved.pop();
+        } else if *followed < MAX_FOLLOWED_LINKS
+            && let Ok(target) = resolved.join(component).read_link()
+        {
+            *followed += 1;
+            follow(resolved, &target, followed);
+        } else {
+            resolved.push(component);
+        }
+    }
 }
 
 /// Rejects dangling links in the metadata log, and replicas that share a directory. Unreadable directories are

@@ -31,6 +31,7 @@ pub(crate) use service::RaftService;
 pub use storage::METADATA_DIRECTORIES;
 pub(crate) use storage::feed::{FeedRead, MetadataFeed};
 pub(crate) use storage::identity::Binding;
+pub use storage::inspection::Inspection;
 pub(crate) use storage::salvage::{salvage, set_aside};
 pub(crate) use storage::snapshot_file::parts as snapshot_parts;
 pub use storage::stopped::{LastState, StoppedController};

@@ -3,13 +3,14 @@
 //! `log_store` keeps Raft's log and vote in the key-value store, and `identity` keeps the member's Raft id and cluster
 //! there. `acknowledgements` records the last entry that each member has acknowledged. `state_machine` replays entries
 //! into the metadata image, writes the image to a `snapshot_file`, and publishes it through `feed`. `salvage` recovers
-//! from a corrupt directory.
+//! from a corrupt directory, and `inspection` examines one without changing it.
 
 pub(super) mod acknowledgements;
 #[cfg(test)]
 mod corruption_tests;
 pub(super) mod feed;
 pub(super) mod identity;
+pub(super) mod inspection;
 pub(super) mod log_store;
 mod permissions;
 #[cfg(test)]
