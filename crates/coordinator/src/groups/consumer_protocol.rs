@@ -25,6 +25,14 @@ pub(super) fn subscription(bytes: Bytes) -> Option<ConsumerProtocolSubscription>
     read(bytes)
 }
 
+/// Reads the topics of a subscription. Like Kafka, this ignores the declared version and reads version 0, because some
+/// clients omit the later fields.
+pub(super) fn subscribed_topics(bytes: Bytes) -> Option<Vec<Str>> {
+    let mut r = Reader::new(bytes);
+    r.i16().ok()?;
+    Some(ConsumerProtocolSubscription::decode(&mut r, 0).ok()?.topics)
+}
+
 /// Decodes an assignment, or returns `None` if it is malformed. An empty buffer is an empty assignment.
 pub(super) fn assignment(bytes: Bytes) -> Option<ConsumerProtocolAssignment> {
     if bytes.is_empty() { Some(ConsumerProtocolAssignment::default()) } else { read(bytes) }
@@ -70,4 +78,18 @@ pub(super) fn by_id<'a>(topics: impl IntoIterator<Item = &'a TopicPartition>, im
         }
     }
     partitions
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn topics_are_read_whatever_version_is_declared() {
+        for version in [-1_i16, 0, 1, 3, 99] {
+            let bytes = Bytes::from([&version.to_be_bytes()[..], b"\0\0\0\x01\0\x01t\xff\xff\xff\xff"].concat());
+            assert_eq!(subscribed_topics(bytes.slice(..8)), None);
+            assert_eq!(subscribed_topics(bytes), Some(vec!["t".into()]), "{version}");
+        }
+    }
 }

@@ -203,8 +203,8 @@ impl Group {
         self.protocol.as_ref()?;
         let mut topics = BTreeSet::new();
         for member in self.members.values() {
-            let subscription = consumer_protocol::subscription(member.subscription(self.protocol.as_ref()))?;
-            topics.extend(subscription.topics.iter().map(Str::detached));
+            let subscribed = consumer_protocol::subscribed_topics(member.subscription(self.protocol.as_ref()))?;
+            topics.extend(subscribed.iter().map(Str::detached));
         }
         Some(topics)
     }
