@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_metadata::{MetadataImage, QuotaEntity};
+use raftsman_metadata::{MetadataImage, QuotaEntity, QuotaKind};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_client_quotas::{
     ComponentData, DescribeClientQuotasRequest, DescribeClientQuotasResponse, EntityData, EntryData, ValueData,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, StableSort};
 
 use crate::api::admin::forward::Outcome;
 use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
@@ -43,17 +43,22 @@ pub async fn handle(
     })
 }
 
+/// The protocol defines no order, but clients' tests expect Kafka's: the client ID before the user, and the producer's
+/// quota last.
 fn matching(image: &MetadataImage, filter: &DescribeClientQuotasRequest) -> Vec<EntryData> {
     let mut found: BTreeMap<&QuotaEntity, Vec<ValueData>> = BTreeMap::new();
     for ((entity, kind), value) in image.quotas.iter().filter(|((entity, _), _)| matches(filter, entity)) {
         found.entry(entity).or_default().push(ValueData { key: kind.key().into(), value: *value });
+    }
+    for values in found.values_mut() {
+        values.stable_sort_by_key(|value| value.key.as_str() == QuotaKind::Produce.key());
     }
     let part = |(entity_type, name): (&'static str, Option<String>)| EntityData {
         entity_type: entity_type.into(),
         entity_name: name.map(Str::from),
     };
     let entry = |(entity, values): (&QuotaEntity, _)| EntryData {
-        entity: entity.parts().into_iter().map(part).collect(),
+        entity: entity.parts().into_iter().rev().map(part).collect(),
         values,
     };
     found.into_iter().map(entry).collect()

@@ -159,3 +159,16 @@ async fn filters_match_as_in_kafka() {
         assert_eq!(entries.iter().map(|entry| entry.values[0].value).collect::<Vec<_>>(), expected, "{request:?}");
     }
 }
+
+#[tokio::test]
+async fn quotas_are_described_in_kafkas_order() {
+    let mut sole = SoleBroker::new(&[]);
+    for kind in [QuotaKind::Produce, QuotaKind::Fetch, QuotaKind::RequestTime] {
+        sole.set_quota(&[("user", Some("ann")), ("client-id", Some("app"))], kind, Some(1.0));
+    }
+    let entries = sole.broker.ask(&DescribeClientQuotasRequest::default(), 1).await.unwrap().entries.unwrap();
+    let types: Vec<_> = entries[0].entity.iter().map(|part| part.entity_type.as_str()).collect();
+    assert_eq!(types, ["client-id", "user"]);
+    let keys: Vec<_> = entries[0].values.iter().map(|value| value.key.as_str()).collect();
+    assert_eq!(keys, ["consumer_byte_rate", "request_percentage", "producer_byte_rate"]);
+}
