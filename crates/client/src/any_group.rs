@@ -35,6 +35,14 @@ pub struct Group {
 }
 
 impl Group {
+    /// The type to show. A classic group whose members are not consumers has its protocol type, such as `connect`.
+    pub fn type_name(&self) -> &str {
+        match self.described.protocol_type.as_str() {
+            protocol if self.kind == Kind::Consumer && !protocol.is_empty() => protocol,
+            _ => self.kind.name(),
+        }
+    }
+
     /// The partitions that are assigned to a member or have offsets.
     pub fn partitions(&self) -> BTreeSet<&TopicPartition> {
         let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
@@ -162,6 +170,28 @@ fn of_streams(group: StreamsGroupDescription) -> GroupDescription {
 mod tests {
     use super::*;
     use crate::{StreamsSubtopology, StreamsTasks};
+
+    #[test]
+    fn a_group_of_connect_workers_is_not_shown_as_consumers() {
+        for (protocol_type, expected) in [("connect", "connect"), ("consumer", "consumer"), ("", "consumer")] {
+            let described = GroupDescription {
+                group_id: "g".to_owned(),
+                coordinator: 1,
+                state: "Empty".to_owned(),
+                protocol_type: protocol_type.to_owned(),
+                assignor: String::new(),
+                members: Vec::new(),
+            };
+            let group = Group {
+                kind: Kind::Consumer,
+                described,
+                committed: BTreeMap::new(),
+                unfinished: BTreeMap::new(),
+                waiting: BTreeMap::new(),
+            };
+            assert_eq!(group.type_name(), expected);
+        }
+    }
 
     #[test]
     fn a_streams_member_reads_the_topics_of_its_active_tasks() {

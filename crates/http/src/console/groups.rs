@@ -142,7 +142,7 @@ fn describe(group: &Group, lags: &GroupLags, stalls: &[Stall]) -> Value {
     });
     let view = json!({
         "name": described.group_id,
-        "kind": group.kind.name(),
+        "kind": group.type_name(),
         "state": described.state,
         "assignor": described.assignor,
         "coordinator": described.coordinator,

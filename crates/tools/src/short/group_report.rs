@@ -266,7 +266,7 @@ fn description(group: &Group, lags: &GroupLags) -> Value {
     });
     json!({
         "group": group.described.group_id,
-        "type": group.kind.name(),
+        "type": group.type_name(),
         "state": group.described.state,
         "coordinator": group.described.coordinator,
         "lag": lags.total(group).exact(),
