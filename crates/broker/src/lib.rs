@@ -17,6 +17,7 @@ pub mod lag;
 pub mod metrics;
 pub mod peers;
 pub mod quotas;
+mod replication_defaults;
 mod reserved_read;
 mod retry_log;
 pub mod schemas;

@@ -13,7 +13,8 @@ use super::input::{ConfigError, Settings, Warning};
 const LOGGER: &str = "raftsman_server::config::authorizer";
 
 const STANDARD_CLASS: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-const ZOOKEEPER_AUTHORIZER_CLASS: &str = "kafka.security.authorizer.AclAuthorizer";
+const ZOOKEEPER_CLASSES: [&str; 2] =
+    ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
 
 /// Returns `None` if the node has no authorizer.
 pub(super) fn derive(
@@ -22,9 +23,16 @@ pub(super) fn derive(
 ) -> Result<Option<AuthorizerSettings>, ConfigError> {
     reject_per_listener(settings)?;
     let Some(class) = settings.text(node::AUTHORIZER_CLASS_NAME).filter(|class| !class.is_empty()) else {
-        return reject_without_class(settings).map(|()| None);
+        reject_without_class(settings)?;
+        if settings.is_given(node::SUPER_USERS) {
+            warnings.push(Warning::Assumed(format!(
+                "super.users has no effect without an authorizer, so every client has all permissions; to enforce \
+                 ACLs, set authorizer.class.name={STANDARD_CLASS}"
+            )));
+        }
+        return Ok(None);
     };
-    if ![STANDARD_CLASS, ZOOKEEPER_AUTHORIZER_CLASS].contains(&class) {
+    if class != STANDARD_CLASS && !ZOOKEEPER_CLASSES.contains(&class) {
         return Err(
             settings.reject(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD_CLASS}; other Java classes are not run"))
         );
@@ -98,11 +106,10 @@ fn super_users(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<BTree
     Ok(users)
 }
 
-/// Rejects authorization settings without an authorizer, which would leave the cluster unsecured unnoticed.
+/// Rejects settings that ask for ACL checks without an authorizer, which would leave the cluster unsecured unnoticed.
 fn reject_without_class(settings: &Settings) -> Result<(), ConfigError> {
     let if_no_acl = node::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
     let promises = [
-        (node::SUPER_USERS.name(), settings.is_given(node::SUPER_USERS)),
         (if_no_acl.name(), settings.is_given(if_no_acl) && !settings.flag(if_no_acl)),
         (node::AUTHORIZER_LOG_ONLY.name(), settings.flag(node::AUTHORIZER_LOG_ONLY)),
     ];

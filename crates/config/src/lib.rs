@@ -11,6 +11,7 @@ mod http_listener;
 mod input;
 mod listeners;
 mod own_cluster;
+mod own_host;
 mod quorum;
 mod rest;
 mod server_config;
@@ -29,5 +30,7 @@ pub use listeners::{
     ControllerBinding, Endpoint, ListenerMap, VoterAddress, join_host_port, mark_restricted_binding, parse_host_port,
 };
 pub use listeners::{NodeTraffic, auth, is_generated, sasl_differences, sasl_server, trial_credentials};
+pub use own_host::host_name;
+pub use quorum::{INITIAL_CONTROLLERS_FILE, read_initial_controllers};
 pub use rest::{ProxyOptions, RestListener};
-pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig, host_name};
+pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

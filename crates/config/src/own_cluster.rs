@@ -1,36 +1,15 @@
 //! Handles configurations that name no controllers, such as those written for ZooKeeper. Detects nodes that are
-//! meant to be one cluster but would each form their own, and chooses defaults so that such nodes need only
-//! `controller.quorum.voters`.
+//! meant to be one cluster but would each form their own.
 
 use std::path::PathBuf;
 
 use raftsman_settings::{Setting, Value, node};
 
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{is_loopback, own_voter};
 
 const REMEDY: &str = "for one of several nodes, give all nodes before their first start the same \
                       controller.quorum.voters=1@HOST1:9099,2@HOST2:9099 (KAFKA_CFG_CONTROLLER_QUORUM_VOTERS), which \
                       lists each node's node.id or broker.id, its host name and an unused port";
-
-/// The replication factor of an internal topic. Without `process.roles` every node is a voter, so
-/// two voters mean two brokers, for which Kafka's default of 3 would leave the topic uncreated.
-pub(super) fn replication_factor(settings: &Settings, key: Setting<i16>, alone: bool) -> Result<i16, ConfigError> {
-    let is_pair = !settings.is_given(node::PROCESS_ROLES) && settings.list(node::CONTROLLER_QUORUM_VOTERS).len() == 2;
-    match settings.is_given(key) {
-        false if alone => Ok(1),
-        false if is_pair => Ok(2),
-        _ => settings.number(key),
-    }
-}
-
-/// The host that one of several voters advertises if it has no file and no `advertised.listeners`.
-/// With the usual `localhost`, brokers in containers could not reach each other.
-pub(super) fn host_among_voters(settings: &Settings) -> Option<String> {
-    let is_configured = settings.has_file() || settings.is_given(node::ADVERTISED_LISTENERS);
-    let has_peers = settings.list(node::CONTROLLER_QUORUM_VOTERS).len() > 1;
-    own_voter(settings).map(|voter| voter.host).filter(|host| has_peers && !is_configured && !is_loopback(host))
-}
 
 /// Returns a warning if `zookeeper.connect` is set, or if the node is `alone` but may be meant as one of several.
 ///

@@ -1,4 +1,3 @@
-use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
 use raftsman_metadata::AuthorizerSettings;
@@ -12,7 +11,7 @@ use super::listeners::{
 use super::quorum::Quorum;
 use super::rest::RestListener;
 use super::{BearerToken, ProxyOptions};
-use super::{authorizer, own_cluster};
+use super::{authorizer, own_cluster, own_host};
 
 /// The data directory of a node that is started without a file, relative to the working directory.
 pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
@@ -88,21 +87,21 @@ impl ServerConfig {
         let log_dirs = log_dirs(&settings)?;
         let metadata_log_dir = metadata_log_dir(&settings, &log_dirs)?;
         let wanted = ListenerRoles { broker: roles.broker, controller: roles.controller };
-        let listeners = ListenerMap::derive(
+        let mut listeners = ListenerMap::derive(
             &settings,
             wanted,
             listeners::has_earlier_data(log_dirs.iter().chain([&metadata_log_dir])),
-            |is_requested| {
-                own_cluster::host_among_voters(&settings)
-                    .unwrap_or_else(|| own_host(is_requested || settings.has_file()))
-            },
+            |is_requested| own_host::default_host(&settings, is_requested),
             warnings,
         )?;
         let authorizer = authorizer::derive(&settings, warnings)?;
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
-        let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
+        let quorum = Quorum::derive(&settings, node_id, roles.controller, own, &metadata_log_dir)?;
+        own_host::name_listeners(&mut listeners, &settings, &quorum, node_id);
         let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
-        let replication_factor = |key: Setting<i16>| own_cluster::replication_factor(&settings, key, alone);
+        let fitting =
+            quorum.replication_factor(node_id, |host, port| own_host::is_own_controller(&listeners, host, port));
+        let replication_factor = |key: Setting<i16>| settings.given_number(key).map(|given| given.unwrap_or(fitting));
         let offsets_topic_replication_factor = replication_factor(node::OFFSETS_TOPIC_REPLICATION_FACTOR)?;
         let transactions_topic_replication_factor = replication_factor(node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)?;
         let key = node::TRANSACTION_STATE_LOG_MIN_ISR;
@@ -298,19 +297,4 @@ fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigE
     let key = node::HEALTH_LISTENER;
     let Some(text) = settings.text(key) else { return Ok(None) };
     parse_host_port(text).map(Some).ok_or_else(|| settings.reject(key, "host:port, as in 127.0.0.1:8080"))
-}
-
-/// The default advertised host: this machine's name, as in Kafka. Returns `localhost` if that name does not resolve
-/// or `wants_name` is false. The latter applies to a node without a file, usually a trial run, unless
-/// `advertised.listeners` asks for the name.
-fn own_host(wants_name: bool) -> String {
-    let resolves = |name: &str| (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
-    match host_name().trim() {
-        name if wants_name && !name.is_empty() && resolves(name) => name.to_owned(),
-        _ => "localhost".to_owned(),
-    }
-}
-
-pub fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

@@ -1,7 +1,7 @@
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,8 @@ use bytes::Bytes;
 use raftsman_protocol::Frame;
 use raftsman_types::{Caller, Principal};
 
-use crate::{CloseReason, Reservation, ResponseBudget};
+use crate::origin::{Origin, Route};
+use crate::{CloseReason, Reservation, ResponseBudget, platform};
 
 /// Length of the shortest request header.
 pub(crate) const MIN_HEADER_BYTES: usize = 8;
@@ -22,10 +23,25 @@ pub struct Peer {
     /// The name of the listener that accepted the connection.
     pub listener: Arc<str>,
     pub address: SocketAddr,
+    /// This machine's address that accepted the connection.
+    pub local: IpAddr,
     pub connected_at: Instant,
+    origin: OnceLock<Origin>,
 }
 
 impl Peer {
+    /// Converts `::ffff:a.b.c.d`, which a dual-stack socket reports for IPv4 clients, to an IPv4 address.
+    pub fn new(listener: Arc<str>, address: SocketAddr, local: IpAddr, connected_at: Instant) -> Peer {
+        let address = SocketAddr::new(address.ip().to_canonical(), address.port());
+        Peer { listener, address, local: local.to_canonical(), connected_at, origin: OnceLock::new() }
+    }
+
+    /// Reads the routing table at most once for each connection.
+    pub fn origin(&self) -> Origin {
+        let routes = || platform::routing_table(self.local.is_ipv4()).lines().filter_map(Route::parse).collect();
+        *self.origin.get_or_init(|| Origin::of(self.address.ip(), self.local, routes))
+    }
+
     /// Returns the [`Caller`] for this connection's requests. gRPC and HTTP handlers receive it as a request extension.
     pub fn caller(&self, principal: Principal) -> Caller {
         Caller {
@@ -35,11 +51,6 @@ impl Peer {
             client_id: None,
             is_by_token: false,
         }
-    }
-
-    /// Converts `::ffff:a.b.c.d`, which a dual-stack socket reports for IPv4 clients, to an IPv4 address.
-    pub(crate) fn canonical(self) -> Peer {
-        Peer { address: SocketAddr::new(self.address.ip().to_canonical(), self.address.port()), ..self }
     }
 }
 

@@ -191,3 +191,8 @@ mod portable {
         Err(io::ErrorKind::Unsupported.into())
     }
 }
+
+/// The text of the IPv4 or IPv6 routing table. Empty on other systems than Linux, and without a mounted `/proc`.
+pub(crate) fn routing_table(is_ipv4: bool) -> String {
+    std::fs::read_to_string(if is_ipv4 { "/proc/net/route" } else { "/proc/net/ipv6_route" }).unwrap_or_default()
+}

@@ -14,7 +14,7 @@ fn load(text: &str, env: &[(&str, &str)]) -> Result<(ServerConfig, Vec<Warning>)
 fn an_authorizer_works_or_startup_fails_with_the_remedy() {
     for (file, remedy) in [
         ("authorizer.class.name=com.example.Ranger".to_owned(), "StandardAuthorizer"),
-        ("super.users=User:admin".to_owned(), "StandardAuthorizer"),
+        ("super.users=User:admin\nallow.everyone.if.no.acl.found=false".to_owned(), "StandardAuthorizer"),
         ("authorizer.log.only=true".to_owned(), "StandardAuthorizer"),
         (format!("listener.name.plaintext.{STANDARD}"), "set authorizer.class.name instead"),
         (STANDARD.to_owned(), "add User:ANONYMOUS to super.users"),

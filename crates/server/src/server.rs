@@ -194,6 +194,9 @@ fn start_line(
 ) -> String {
     let listeners = addresses.iter().map(|(name, address)| {
         match advertised.iter().find(|advertised| advertised.listener == *name) {
+            Some(AdvertisedAddress { port, .. }) if config.listeners.automatic_hosts.contains_key(name) => {
+                format!("{name} on {address}, local clients will be told to connect to localhost:{port}")
+            }
             Some(AdvertisedAddress { host, port, .. }) => {
                 format!("{name} on {address}, clients will be told to connect to {}", join_host_port(host, *port))
             }

@@ -5,6 +5,7 @@ use raftsman_metadata::{BrokerRegistration, BrokerState, Listener, MetadataImage
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::api::Context;
+use crate::api::advertised_hosts::AdvertisedHosts;
 use crate::api::redirect::Leadership;
 use raftsman_replica::ReplicaManager;
 
@@ -13,6 +14,7 @@ use raftsman_replica::ReplicaManager;
 pub(crate) struct ClusterView<'a> {
     image: &'a MetadataImage,
     listener: Arc<str>,
+    pub(super) hosts: AdvertisedHosts<'a>,
     this_broker: BrokerId,
     replicas: ReplicaManager,
     /// Whether this broker can forward requests to a controller.
@@ -28,11 +30,12 @@ pub(crate) struct VisibleLeader {
 }
 
 impl<'a> ClusterView<'a> {
-    pub(crate) fn new(ctx: &Context, image: &'a MetadataImage) -> ClusterView<'a> {
+    pub(crate) fn new(ctx: &'a Context, image: &'a MetadataImage) -> ClusterView<'a> {
         let state = &ctx.state;
         ClusterView {
             image,
             listener: ctx.peer.listener.clone(),
+            hosts: ctx.advertised_hosts(image),
             this_broker: state.broker_status.node_id,
             replicas: state.replicas.clone(),
             in_contact: state.replicas.is_in_contact(),

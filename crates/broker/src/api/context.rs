@@ -2,11 +2,12 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use raftsman_link::LinkService;
-use raftsman_metadata::Right;
+use raftsman_metadata::{MetadataImage, Right};
 use raftsman_net::{Peer, ResponseBudget};
 use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
+use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
 use super::connection::Disconnect;
 use super::data_path::DataPath;
@@ -47,6 +48,10 @@ pub struct Context<S = BrokerState> {
 }
 
 impl Context {
+    pub(super) fn advertised_hosts(&self, image: &MetadataImage) -> AdvertisedHosts<'_> {
+        AdvertisedHosts::new(&self.state.config, &self.peer, image)
+    }
+
     pub(super) fn is_librdkafka(&self) -> bool {
         self.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
     }

@@ -5,6 +5,7 @@
 //! returns `Err` only to close the connection.
 
 mod admin;
+mod advertised_hosts;
 mod authorize;
 mod blocked_offsets;
 mod cluster;

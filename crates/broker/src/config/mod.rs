@@ -40,6 +40,9 @@ pub struct BrokerConfig {
     pub cluster_id: Option<Arc<str>>,
     /// The listeners, built from `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
     pub listeners: Vec<ListenerConfig>,
+    /// The listeners whose advertised host depends on the client, because none is configured. The value is this
+    /// node's name for clients in an attached network. Without one, they get the address that they connected to.
+    pub automatic_hosts: BTreeMap<String, Option<String>>,
     /// `inter.broker.listener.name`: which of the listeners other brokers use.
     pub inter_broker_listener: Arc<str>,
     /// How this broker connects and authenticates to other brokers.
@@ -164,6 +167,7 @@ impl BrokerConfig {
             node_id: BrokerId(1),
             cluster_id: None,
             listeners: Vec::new(),
+            automatic_hosts: BTreeMap::new(),
             inter_broker_listener: "PLAINTEXT".into(),
             inter_broker_security: Security::Plaintext,
             controller_security: Security::Plaintext,

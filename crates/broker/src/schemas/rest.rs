@@ -15,6 +15,7 @@ use super::leader::ChangeError;
 use super::permissions::{Permissions, needed};
 use super::topic::{locate, new_topic, serving_broker};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
+use crate::replication_defaults::raise_defaults;
 
 /// The maximum size of a request body that is parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
@@ -128,6 +129,7 @@ impl SchemaService {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         let mut images = self.0.metadata.subscribe();
         let mut may_be_written = false;
+        let topic = || raise_defaults(new_topic(&self.0.config), &self.0.config, self.0.metadata.load().brokers.len());
         loop {
             let location = locate(&images.borrow_and_update().clone(), &self.0.config);
             let failure = match location {
@@ -136,7 +138,7 @@ impl SchemaService {
                     Ok(Err(failure)) => failure,
                     Err(_) => ChangeError::Unknown(format!("broker {} did not respond in time", location.leader)),
                 },
-                Ok(None) => ChangeError::NotWritten(match (self.0.create_topic)(new_topic(&self.0.config)).await {
+                Ok(None) => ChangeError::NotWritten(match (self.0.create_topic)(topic()).await {
                     Some(why) => format!("it cannot be created with offsets.topic.replication.factor replicas: {why}"),
                     None => "it is being created".to_owned(),
                 }),

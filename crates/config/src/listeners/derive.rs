@@ -2,7 +2,7 @@
 //! which are for clients, brokers and controllers, and which addresses to advertise.
 
 use raftsman_settings::{List, Setting, node};
-use raftsman_types::StableSort;
+use raftsman_types::{CollectMap, StableSort};
 
 use super::authentication::{authenticates, is_secured};
 use super::defaults;
@@ -64,6 +64,7 @@ impl ListenerMap {
         let map = ListenerMap {
             broker: brokers,
             advertised,
+            automatic_hosts: own_host.automatic().iter().map(|name| (name.clone(), None)).collect_map(),
             protocols,
             inter_broker,
             of_controllers,
@@ -138,13 +139,21 @@ impl<F: FnOnce() -> String> OwnHost<F> {
         self.name.clone()
     }
 
+    /// The listeners for which `localhost` is only assumed.
+    fn automatic(&self) -> &[String] {
+        if self.name == "localhost" { &self.advertised_for } else { &[] }
+    }
+
     fn warning(&self, configured: &[Endpoint]) -> Option<Warning> {
         let lacking = match (self.advertised_for.as_slice(), configured) {
             ([], _) => return None,
             (_, []) => "advertised.listeners is not set".to_owned(),
             (names, _) => format!("advertised.listeners has no entry for {}", names.join(", ")),
         };
-        let host = &self.name;
+        let host = match self.automatic() {
+            [] => self.name.as_str(),
+            _ => "this node's own address if they are in its network, and otherwise to localhost",
+        };
         Some(Warning::Assumed(format!(
             "{lacking}: clients will be told to connect to {host}; set it if they cannot reach that"
         )))

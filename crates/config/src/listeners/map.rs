@@ -1,5 +1,7 @@
 //! A node's listeners by role. The module `derive` builds them from the settings.
 
+use std::collections::BTreeMap;
+
 use super::endpoint::Endpoint;
 use super::protocols::Protocols;
 
@@ -11,6 +13,9 @@ pub struct ListenerMap {
     pub broker: Vec<Endpoint>,
     /// The advertised address of each listener in `broker`, in the same order.
     pub advertised: Vec<Endpoint>,
+    /// The listeners whose advertised host depends on the client, because none is configured. The value is this
+    /// node's name for clients in an attached network. Without one, they get the address that they connected to.
+    pub automatic_hosts: BTreeMap<String, Option<String>>,
     /// Has a valid entry for each listener in [`ListenerMap::used`].
     pub protocols: Protocols,
     /// The name of the listener that other brokers connect to.

@@ -14,8 +14,8 @@ mod warnings;
 
 pub(super) use authentication::{is_secured, unauthenticated};
 pub(super) use defaults::own_voter;
-pub(super) use endpoint::is_loopback;
 pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
+pub(super) use endpoint::{is_loopback, is_wildcard};
 pub(super) use map::ListenerRoles;
 pub use map::{ControllerBinding, ListenerMap};
 pub use sasl::client_credentials;

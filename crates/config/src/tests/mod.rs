@@ -1,4 +1,5 @@
 mod beginners;
+mod containers;
 mod exposure;
 mod security;
 mod tls;

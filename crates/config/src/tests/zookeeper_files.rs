@@ -21,8 +21,7 @@ fn internal_topics_need_no_more_brokers_than_there_are() {
         ("0@kafka-0:9099", &[], (1, 1, 1)),
         ("0@a:9099,1@b:9099,2@c:9099", &[], (3, 3, 2)),
         (PAIR, &[("KAFKA_CFG_OFFSETS_TOPIC_REPLICATION_FACTOR", "1")], (1, 2, 2)),
-        // Other nodes may be brokers only.
-        (PAIR, &[("KAFKA_CFG_PROCESS_ROLES", "broker,controller")], (3, 3, 2)),
+        (PAIR, &[("KAFKA_CFG_PROCESS_ROLES", "broker,controller")], (2, 2, 2)),
     ] {
         let config = broker_0(voters, more);
         let found = (
@@ -35,12 +34,12 @@ fn internal_topics_need_no_more_brokers_than_there_are() {
 }
 
 #[test]
-fn one_of_several_voters_advertises_the_host_that_the_others_know() {
+fn a_voter_advertises_the_host_that_the_others_know() {
     for (voters, more, expected) in [
         (PAIR, &[][..], "kafka-0"),
         (PAIR, &[("KAFKA_CFG_LISTENERS", "PLAINTEXT://:9092")], "kafka-0"),
         (PAIR, &[("KAFKA_CFG_ADVERTISED_LISTENERS", "PLAINTEXT://proxy:9092")], "proxy"),
-        ("0@kafka-0:9099", &[], "localhost"),
+        ("0@kafka-0:9099", &[], "kafka-0"),
         ("0@127.0.0.1:9098,1@127.0.0.1:9099", &[], "localhost"),
     ] {
         assert_eq!(broker_0(voters, more).host_of("PLAINTEXT"), Some(expected), "{voters} {more:?}");

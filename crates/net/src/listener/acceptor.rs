@@ -87,8 +87,11 @@ impl Acceptor {
                     continue;
                 }
             };
-            let peer = Peer { listener: self.name.clone(), address, connected_at: Instant::now() }.canonical();
-            match open::<P>(socket).and_then(|stream| protocol.serve(stream, Arc::new(peer), permit)) {
+            let served = socket.local_addr().and_then(|local| {
+                let peer = Peer::new(self.name.clone(), address, local.ip(), Instant::now());
+                protocol.serve(open::<P>(socket)?, Arc::new(peer), permit)
+            });
+            match served {
                 Ok(ControlFlow::Continue(())) => {}
                 Ok(ControlFlow::Break(())) => return,
                 Err(error) => tracing::debug!(%address, "a connection closed immediately: {error}"),

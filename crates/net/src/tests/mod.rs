@@ -471,6 +471,6 @@ fn a_panic_while_a_request_is_read_ends_its_connection_after_the_earlier_respons
 #[test]
 fn an_ipv4_client_of_a_socket_for_both_versions_has_its_own_address() {
     let address = "[::ffff:192.0.2.1]:7".parse().unwrap();
-    let peer = Peer { listener: "TEST".into(), address, connected_at: Instant::now() };
-    assert_eq!(peer.canonical().address.to_string(), "192.0.2.1:7");
+    let peer = Peer::new("TEST".into(), address, address.ip(), Instant::now());
+    assert_eq!(peer.address.to_string(), "192.0.2.1:7");
 }

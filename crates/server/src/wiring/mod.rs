@@ -52,6 +52,7 @@ pub(crate) fn broker_config(
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
         listeners: listeners(config, security)?,
+        automatic_hosts: config.listeners.automatic_hosts.clone(),
         inter_broker_security: security.to_brokers.clone(),
         controller_security: security.to_controllers.clone(),
         authorizer: security.authorizer.clone(),

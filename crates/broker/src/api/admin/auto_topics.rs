@@ -9,6 +9,7 @@ use super::forward::ask;
 use crate::api::BrokerState;
 use crate::config::BrokerConfig;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
+use crate::replication_defaults::raise_defaults;
 
 /// How long a client's request may wait until a topic is created.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -18,7 +19,9 @@ const CREATE_TOPICS_VERSION: i16 = 4;
 /// Creates topics that clients or this broker need, and waits until the metadata image contains them. The creation is
 /// charged to the caller's quota, but is not rejected if the quota is exceeded. Failures are only logged.
 pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) {
-    let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();
+    let brokers = state.metadata.load().brokers.len();
+    let topics =
+        names.iter().map(|name| raise_defaults(new_topic(&state.config, name), &state.config, brokers)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
     let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let log_failure = |cause: &str| {
@@ -97,6 +100,24 @@ fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn three_registered_brokers_restore_lowered_defaults() {
+        for (given, brokers, expected) in [
+            ("node.id", 2, (1, "1")),
+            ("node.id", 3, (3, "2")),
+            ("transaction.state.log.min.isr", 4, (3, "1")),
+            ("transaction.state.log.replication.factor", 3, (1, "1")),
+        ] {
+            let mut config =
+                BrokerConfig { raw: [(given.to_owned(), "1".to_owned())].into(), ..BrokerConfig::default() };
+            config.transactions.topic_replication_factor = 1;
+            config.transactions.topic_min_insync_replicas = 1;
+            let new = raise_defaults(new_topic(&config, TRANSACTIONS_TOPIC), &config, brokers);
+            let min_isr = new.configs.iter().find(|it| it.name.as_str() == "min.insync.replicas").unwrap();
+            assert_eq!((new.replication_factor, min_isr.value.as_deref().unwrap()), expected, "{given} {brokers}");
+        }
+    }
 
     #[test]
     fn only_explicit_broker_settings_override_controller_defaults() {

@@ -28,7 +28,7 @@ pub async fn handle(
     let cause = |id| image.demotions.get(&id).map(|demotion| demotion.cause);
     let describe = |(broker, endpoint): (&BrokerRegistration, &Listener)| DescribeClusterBroker {
         broker_id: broker.id.0,
-        host: Str::copy_from(&endpoint.host),
+        host: view.hosts.of(broker, endpoint),
         port: i32::from(endpoint.port),
         rack: broker.rack.as_deref().map(Str::copy_from),
         is_fenced: !view.is_alive(broker.id),

@@ -11,8 +11,7 @@ use crate::api::Context;
 /// retry without a Metadata request.
 pub struct LeaderHints<'a> {
     image: &'a MetadataImage,
-    listener: &'a str,
-    this_broker: BrokerId,
+    ctx: &'a Context,
     wanted: bool,
     leaders: BTreeMap<BrokerId, Arc<BrokerRegistration>>,
 }
@@ -30,17 +29,16 @@ impl<'a> LeaderHints<'a> {
     /// Creates an empty set of hints. Pass `wanted = false` if the response version has no field for hints, so that no
     /// hints are collected.
     pub fn new(ctx: &'a Context, image: &'a MetadataImage, wanted: bool) -> LeaderHints<'a> {
-        let this_broker = ctx.state.config.node_id;
-        LeaderHints { image, listener: &ctx.peer.listener, this_broker, wanted, leaders: BTreeMap::new() }
+        LeaderHints { image, ctx, wanted, leaders: BTreeMap::new() }
     }
 
     /// Returns the partition's leader and leader epoch, if the leader has an address on the client's listener. Never
     /// returns this broker, even if the metadata names it as the leader, because it has just rejected the request.
     pub fn leader_of(&mut self, at: TopicIdPartition) -> Option<(BrokerId, LeaderEpoch)> {
         let partition = self.image.partition(at).filter(|_| self.wanted)?;
-        let leader = partition.leader.filter(|leader| *leader != self.this_broker)?;
+        let leader = partition.leader.filter(|leader| *leader != self.ctx.state.config.node_id)?;
         let registration = self.image.broker(leader)?;
-        registration.listener(self.listener)?;
+        registration.listener(&self.ctx.peer.listener)?;
         self.leaders.entry(leader).or_insert_with(|| registration.clone());
         Some((leader, partition.leader_epoch))
     }
@@ -48,10 +46,10 @@ impl<'a> LeaderHints<'a> {
     /// Returns the addresses of all leaders that `leader_of` has returned.
     pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> + '_ {
         self.leaders.values().filter_map(|broker| {
-            let listener = broker.listener(self.listener)?;
+            let listener = broker.listener(&self.ctx.peer.listener)?;
             Some(Endpoint {
                 node: broker.id,
-                host: Str::from(listener.host.clone()),
+                host: self.ctx.advertised_hosts(self.image).of(broker, listener),
                 port: i32::from(listener.port),
                 rack: broker.rack.clone().map(Str::from),
             })

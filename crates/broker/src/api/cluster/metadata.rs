@@ -119,7 +119,7 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>, names_topics: bool) -> Vec<Met
         .chain(view.fenced_brokers().filter(|(broker, _)| ctx.is_librdkafka() && is_recent(broker.id)))
         .map(|(broker, endpoint)| MetadataResponseBroker {
             node_id: broker.id.0,
-            host: Str::copy_from(&endpoint.host),
+            host: view.hosts.of(broker, endpoint),
             port: i32::from(endpoint.port),
             rack: broker.rack.as_deref().map(Str::copy_from),
         })

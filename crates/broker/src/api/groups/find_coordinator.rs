@@ -116,7 +116,7 @@ fn find(
     let leader = topic.partition(index).map(|partition| view.leader(at, partition)).ok_or_else(not_available)?;
     let broker = view.brokers().find(|(broker, _)| broker.id == leader.id);
     let (broker, endpoint) = broker.ok_or_else(not_available)?;
-    Ok(CoordinatorAddress { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
+    Ok(CoordinatorAddress { node: broker.id, host: view.hosts.of(broker, endpoint), port: i32::from(endpoint.port) })
 }
 
 fn reject(error: ErrorCode, message: &'static str) -> LookupError {

@@ -1,6 +1,7 @@
 //! Tests of the request handlers against hand-built metadata. The requests are encoded as frames, as clients send them.
 
 mod admin;
+mod advertised_hosts;
 mod consumer_groups;
 mod delays;
 mod delete_records;
@@ -222,7 +223,7 @@ fn counted_producer_ids() -> Arc<NewProducerId> {
 
 fn client(state: &Arc<BrokerState>, connected_at: Instant) -> Box<dyn ConnectionDispatcher> {
     let address = "127.0.0.1:5000".parse().unwrap();
-    let peer = Peer { listener: "PLAINTEXT".into(), address, connected_at };
+    let peer = Peer::new("PLAINTEXT".into(), address, address.ip(), connected_at);
     Registry::new(state.clone()).connected(&Arc::new(peer))
 }
 

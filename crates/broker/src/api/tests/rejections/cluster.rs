@@ -89,7 +89,7 @@ pub(super) async fn at_a_controller() {
     let broker = coordinator().broker;
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();
-    let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
+    let peer = Peer::new("CONTROLLER".into(), address, address.ip(), Instant::now());
     *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));
     table! { &broker;
         describe_cluster::DescribeClusterRequest 2 { endpoint_type: 2 }

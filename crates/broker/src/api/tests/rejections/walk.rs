@@ -77,7 +77,7 @@ pub(super) async fn walk(steps: &[Step]) {
     failures.extend(walk_grpc(broker).await);
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();
-    let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
+    let peer = Peer::new("CONTROLLER".into(), address, address.ip(), Instant::now());
     *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));
     failures.extend(walk_listener(broker, controllers::APIS, steps).await);
     assert!(failures.is_empty(), "{}", failures.join("\n"));
