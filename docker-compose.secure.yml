@@ -2,6 +2,7 @@
 #   docker compose --file docker-compose.secure.yml up
 # Clients need TLS, a login and ACLs. Those on this host use 127.0.0.1:9092, 9093 and 9094; containers in the same network use
 # node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.
+# Each node has a console: https://127.0.0.1:7092 (CONSOLE_PORT), 7093 (CONSOLE_PORT_2) and 7094 (CONSOLE_PORT_3).
 # The schema registry is at https://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), with the same logins.
 # With a registry of your own at 8081, set REGISTRY_LISTENER=none and REGISTRY_PORT=8381.
 # The REST proxy is at port 8082 of every node, with HTTPS and the same logins. On this host it takes a free port, or PROXY_PORT.
@@ -67,7 +68,7 @@ services:
   node2:
     <<: *node
     hostname: node2
-    ports: ["127.0.0.1:9093:19092", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
+    ports: ["127.0.0.1:9093:19092", "127.0.0.1:${CONSOLE_PORT_2:-7093}:7092", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
     volumes: ["secure:/secure:ro", "closed2:/var/lib/raftsman"]
     command: >-
       server /secure/node-2/server.properties
@@ -78,10 +79,11 @@ services:
       --override listener.name.registry.ssl.keystore.location=/secure/node-2/node.pem
       --override http.proxy.listener=https://0.0.0.0:8082
       --override listener.name.proxy.ssl.keystore.location=/secure/node-2/node.pem
+      --override console.listener=:7092
   node3:
     <<: *node
     hostname: node3
-    ports: ["127.0.0.1:9094:19092", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
+    ports: ["127.0.0.1:9094:19092", "127.0.0.1:${CONSOLE_PORT_3:-7094}:7092", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
     volumes: ["secure:/secure:ro", "closed3:/var/lib/raftsman"]
     command: >-
       server /secure/node-3/server.properties
@@ -92,3 +94,4 @@ services:
       --override listener.name.registry.ssl.keystore.location=/secure/node-3/node.pem
       --override http.proxy.listener=https://0.0.0.0:8082
       --override listener.name.proxy.ssl.keystore.location=/secure/node-3/node.pem
+      --override console.listener=:7092

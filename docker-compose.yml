@@ -1,7 +1,7 @@
 # Three nodes, each broker and controller. Clients on this host use 127.0.0.1:9092, 9093 and 9094; containers in
 # the same network use node1:19092, node2:19092 and node3:19092.
 # The first `docker compose up` builds the image; `docker compose up --build` builds it again after a change.
-# http://127.0.0.1:7092 shows the cluster; CONSOLE_PORT=8000 docker compose up takes another port.
+# Each node's console shows the whole cluster: http://127.0.0.1:7092 (CONSOLE_PORT), 7093 (CONSOLE_PORT_2) and 7094 (CONSOLE_PORT_3).
 # The schema registry is at http://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), and
 # for containers at port 8081 of every node.
 # With a registry of your own at 8081: REGISTRY_LISTENER=none REGISTRY_PORT=8381 docker compose up.
@@ -34,6 +34,7 @@ x-settings: &settings
   KAFKA_MIN_INSYNC_REPLICAS: "2"
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_HEALTH_LISTENER: ":8080"
+  KAFKA_CONSOLE_LISTENER: ":7092"
   KAFKA_SCHEMA_REGISTRY_LISTENER: ${REGISTRY_LISTENER:-0.0.0.0:8081}
   KAFKA_HTTP_PROXY_LISTENER: ":8082"
   # For commands in the containers, such as `docker compose exec node1 raftsman topics list`.
@@ -55,13 +56,12 @@ services:
     environment:
       <<: *settings
       KAFKA_NODE_ID: "1"
-      KAFKA_CONSOLE_LISTENER: ":7092"
       KAFKA_LISTENERS: INSIDE://:19092,OUTSIDE://:9092,CONTROLLER://:29092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://node1:19092,OUTSIDE://127.0.0.1:9092
   node2:
     <<: *node
     hostname: node2
-    ports: ["127.0.0.1:9093:9093", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
+    ports: ["127.0.0.1:9093:9093", "127.0.0.1:${CONSOLE_PORT_2:-7093}:7092", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
     volumes: ["node2:/var/lib/raftsman"]
     environment:
       <<: *settings
@@ -71,7 +71,7 @@ services:
   node3:
     <<: *node
     hostname: node3
-    ports: ["127.0.0.1:9094:9094", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
+    ports: ["127.0.0.1:9094:9094", "127.0.0.1:${CONSOLE_PORT_3:-7094}:7092", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
     volumes: ["node3:/var/lib/raftsman"]
     environment:
       <<: *settings

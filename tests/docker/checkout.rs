@@ -81,7 +81,9 @@ impl Checkout {
         shell.env("COMPOSE_PROJECT_NAME", PROJECT).env("RAFTSMAN_IMAGE", PROJECT);
         shell.env("RAFTSMAN_BUILDER", self.builder.as_deref().unwrap_or("scratch"));
         // A node of another test may have the console's usual port.
-        shell.envs(["CONSOLE_PORT", "REGISTRY_PORT", "REGISTRY_PORT_2", "REGISTRY_PORT_3"].map(|port| (port, "0")));
+        for port in ["CONSOLE_PORT", "REGISTRY_PORT"] {
+            shell.envs(["", "_2", "_3"].map(|node| (format!("{port}{node}"), "0")));
+        }
         shell
     }
 
