@@ -37,7 +37,8 @@ start() {
 
 program "$1" usr/local/bin/raftsman
 program "$here/raftsman.sh" $prepare
-install -m 644 "$here/variables.sh" "$here/directories.sh" "$here/volumes.sh" "$here/topics.sh" "$image/usr/local/lib/raftsman"
+install -m 644 "$here/variables.sh" "$here/directories.sh" "$here/volumes.sh" "$here/topics.sh" "$here/conventions.sh" \
+    "$here/server.properties" "$image/usr/local/lib/raftsman"
 tools=''
 for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
     tool=${file##*/}
@@ -51,7 +52,7 @@ for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
         tools="$tools /usr/local/bin/$name"
     done
 done
-for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin; do
+for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin kafka/bin; do
     mkdir -p "$image/$folder"
     # shellcheck disable=SC2086 # the paths are words
     ln -s $tools "$image/$folder"
@@ -78,24 +79,40 @@ link cub usr/local/bin/ub
 # The authorities that a bucket's certificate is checked against.
 install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$image/etc/ssl/certs/ca-certificates.crt"
 
-for name in entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh __cacert_entrypoint.sh; do
+for name in entrypoint.sh docker-entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh __cacert_entrypoint.sh; do
     program "$here/entrypoint.sh" $name
 done
-for name in etc/kafka/docker/run etc/confluent/docker/launch opt/bitnami/scripts/kafka/run.sh run.sh usr/bin/start-kafka.sh; do
+for name in etc/kafka/docker/run etc/kafka/docker/launch etc/confluent/docker/launch opt/bitnami/scripts/kafka/run.sh run.sh \
+    usr/bin/start-kafka.sh; do
     start $name server
 done
 program "$here/confluent-run.sh" etc/confluent/docker/run
 # These prepare a start in the other images. Here the start itself does that.
 for name in etc/confluent/docker/bash-config etc/confluent/docker/configure etc/confluent/docker/ensure \
-    opt/bitnami/scripts/kafka/setup.sh; do
+    etc/kafka/docker/bash-config etc/kafka/docker/configureDefaults etc/kafka/docker/configure opt/bitnami/scripts/kafka/setup.sh; do
     script $name '#!/bin/sh'
 done
 
 # Any user id may write here, as in Kafka's images and on OpenShift.
-for name in var/lib/raftsman tmp etc/kafka etc/kafka/secrets home/appuser opt/bitnami/kafka/config usr/sbin run; do
+for name in var/lib/raftsman tmp etc/kafka etc/kafka/secrets home/appuser opt/kafka opt/bitnami/kafka/config usr/sbin run; do
     mkdir -p "$image/$name"
     chmod 1777 "$image/$name"
 done
+# The stock files have the lines that scripts replace with sed. Those in kraft/ have a static quorum, as in Kafka 3.
+config=$image/opt/kafka/config
+mkdir -p "$config/kraft"
+tr -d '\r' <"$here/server.properties" >"$config/server.properties"
+sed 's/=broker,controller/=broker/; s/^node.id=1/node.id=2/; s#,CONTROLLER://:9093##; s/combined/broker/' \
+    "$config/server.properties" >"$config/broker.properties"
+printf '%s.replication.factor=1\n' offsets.topic transaction.state.log >>"$config/broker.properties"
+sed 's/=broker,/=/; s#PLAINTEXT://:9092,##; /^advertised/d; /^inter.broker/d; s/combined/controller/' \
+    "$config/server.properties" >"$config/controller.properties"
+for name in server broker controller; do
+    sed 's/bootstrap.servers=/voters=1@/' "$config/$name.properties" >"$config/kraft/$name.properties"
+done
+for name in producer consumer; do echo bootstrap.servers=localhost:9092 >"$config/$name.properties"; done
+chmod -R a+w "$config"
+cp -Rp "$config/kraft" "$image/etc/kafka"
 # Scripts for Confluent's image name this file. The settings are in the variables.
 : >"$image/etc/kafka/kafka.properties"
 printf 'root:x:0:0::/root:/bin/sh\nappuser:x:1000:1000::/tmp:/bin/sh\n' >"$image/etc/passwd"

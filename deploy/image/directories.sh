@@ -8,6 +8,8 @@ KAFKAS='/bitnami/kafka/data /var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combi
 BESIDE_KAFKA='/bitnami/kafka/raftsman /var/lib/kafka/data/raftsman'
 # A file in the directories of a node that began under the rules of these scripts.
 MARK=.image-rules
+# The same for the variables of conventions.sh.
+CONVENTIONS_MARK=.image-rules-2
 
 # last_value KEY: reads properties from the input.
 last_value() {
@@ -45,6 +47,7 @@ is_kafkas() {
 comes_from_kafka() { any is_kafkas "$directories"; }
 has_joined() { grep -qs '^raftsman\.joined=true' "$1/meta.properties"; }
 is_marked() { [ -e "$1/$MARK" ]; }
+follows_conventions() { [ -e "$1/$CONVENTIONS_MARK" ]; }
 
 # Whether the program finds data by itself that it wrote without these scripts. Such a node has run on its variables alone, so
 # leftovers of another image must not change its settings or its directories.
@@ -57,9 +60,12 @@ is_from_earlier_image() {
 
 # A directory that cannot be written does not prevent startup, because the node can do without one.
 mark_directories() {
-    local IFS=, directory
+    local IFS=, directory mark marks="$MARK"
+    if ! any has_joined "$directories" || any follows_conventions "$directories"; then marks=$marks,$CONVENTIONS_MARK; fi
     for directory in $directories; do
-        (mkdir -p "$directory" && : >>"$directory/$MARK") || is_marked "$directory" || warn "cannot create $directory/$MARK"
+        for mark in $marks; do
+            [ -e "$directory/$mark" ] || (mkdir -p "$directory" && : >>"$directory/$mark") || warn "cannot create $directory/$mark"
+        done
     done
 }
 

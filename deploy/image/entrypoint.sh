@@ -10,6 +10,17 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
         export KAFKA_LOG_DIRS=$folder/raftsman IMAGE_LOG_DIRS=$folder/raftsman
     fi
 done
+# Commands for Strimzi's image have paths relative to /opt/kafka. Changing to it would move a relative data directory.
+for path in /opt/kafka/*; do
+    name=${path##*/}
+    if [ "$PWD" != / ] || [ -e "$name" ] || [ ! -w / ]; then continue; fi
+    case " $*" in
+        *"mkdir $name"* | *"mkdir -p $name"*) ;;
+        *[!/[:alnum:]_.-]"$name"/* | *" ./$name"*) ln -s "$path" / ;;
+    esac
+done
+# The command of Debezium's image.
+if [ "$*" = start ] && ! which start >/dev/null; then set -- server; fi
 export PATH="/usr/local/lib/raftsman:$PATH"
 # BusyBox would prefer its own sh and nc to a name without a path. `link` is also a command of Raftsman.
 if [ "$1" != link ] && program=$(which -- "$1"); then shift && exec "$program" "$@"; fi

@@ -46,6 +46,13 @@ done
 . /usr/local/lib/raftsman/directories.sh
 . /usr/local/lib/raftsman/volumes.sh
 . /usr/local/lib/raftsman/topics.sh
+. /usr/local/lib/raftsman/conventions.sh
+resolved=$(resolve_file)
+for word; do
+    case $word in "$file" | "--config=$file") word=${word%"$file"}$resolved ;; esac
+    shift && set -- "$@" "$word"
+done
+file=$resolved
 if is_from_earlier_image; then
     warn_of_unused_data
     warn_of_unused_volume
@@ -57,6 +64,7 @@ keep_variables_with_dashes
 read_bitnamis_files
 mounted=''
 if [ -z "$file" ]; then find_mounted_file; fi
+translate_conventions
 choose_directories
 translate_variables
 if $is_start; then
@@ -83,5 +91,8 @@ elif comes_from_kafka && [ "${owner%:*}" != 0 ]; then
     nsenter -S "${owner%:*}" -G "${owner#*:}" true || fail "cannot become the owner of Kafka's data: $(user_line)"
     run nsenter -S "${owner%:*}" -G "${owner#*:}" -- $program "$@"
 fi
-if $is_start; then comes_from_kafka || mark_directories; fi
+if $is_start && ! comes_from_kafka; then
+    mark_directories
+    case " $* " in *" --check "*) ;; *) store_initial_controllers ;; esac
+fi
 run $program "$@"

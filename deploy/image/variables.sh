@@ -70,7 +70,7 @@ find_mounted_file() {
     if mounted=$(bitnami_file server.properties); then
         # As in Bitnami's image. Variables that had no effect there must not open a listener here.
         warn "$mounted has the settings, so KAFKA_ variables are ignored; --override KEY=VALUE is not"
-        for name in $(names '^KAFKA_' | grep -v -e '^KAFKA_OPTS$' -e '^KAFKA_LOG4J_' -e '_HEALTH_LISTENER$'); do unset "$name"; done
+        for name in $(names '^KAFKA_' | grep -vE '^KAFKA_(OPTS$|LOG4J_|INITIAL_CONTROLLERS$)|_HEALTH_LISTENER$'); do unset "$name"; done
     elif [ -e /mnt/shared/config/server.properties ]; then
         mounted=/mnt/shared/config/server.properties
     elif [ -e /etc/kafka/docker/server.properties ]; then

@@ -1,10 +1,11 @@
 //! `docker compose up` on a fresh checkout: with an image of the program under test, and in a long
 //! run with `deploy/Dockerfile` and a builder image that `builder.sh` makes on this machine. Each is
 //! one test, because the nodes have fixed ports.
-//! [`start`], [`volumes`] and [`scripts`] try the image without Docker.
+//! [`start`], [`conventions`], [`volumes`] and [`scripts`] try the image without Docker.
 
 mod checkout;
 mod container;
+mod conventions;
 mod scripts;
 mod start;
 mod volumes;
@@ -13,6 +14,7 @@ use std::net::TcpListener;
 
 use raftsman_testkit::{
     Load, LoadOptions, Need, Tools, WAIT_TIMEOUT, crash_in, http, report_crash, require, skip, try_wait_until,
+    wait_until,
 };
 
 use crate::compat::clients::python;
@@ -70,16 +72,18 @@ fn run_clusters(checkout: &Checkout) {
     the_closed_cluster_serves_only_its_administrator(checkout);
 }
 
-/// Builds the image and starts the nodes. All must become healthy, and the console must respond.
+/// Builds the image and starts the nodes. All must become healthy, and their consoles must respond.
 fn up(checkout: &Checkout, compose: &str) {
     let to_build = checkout.prepare_image();
     let printed = checkout.run(&format!("{compose} up --detach 2>&1"));
     let is_new_image = |line: &&str| line.contains("naming to ") && line.ends_with(" done");
     assert_eq!(printed.lines().filter(is_new_image).count(), to_build, "{printed}");
     wait_until_healthy(checkout, compose);
-    let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
-    let page = http::get(console, "/");
-    assert!(page.contains("<title>"), "{page}");
+    for node in 1..=3 {
+        let console = checkout.run(&format!("{compose} port node{node} 7092")).trim().parse().expect("an address");
+        let page = http::get(console, "/");
+        assert!(page.contains("<title>"), "{page}");
+    }
 }
 
 fn wait_until_healthy(checkout: &Checkout, compose: &str) {
@@ -123,7 +127,7 @@ fn librdkafka_loses_nothing(checkout: &Checkout) {
 
 /// Each file has an application that waits for its brokers' health checks, writes a record and reads all records.
 fn files_for_other_images_keep_their_data(checkout: &Checkout) {
-    let styles = ["apache", "bitnami", "confluent", "wurstmeister"];
+    let styles = ["apache", "bitnami", "confluent", "dynamic", "wurstmeister"];
     let files = styles.map(|style| format!("--file tests/docker/compose/{style}.yml")).join(" ");
     let applications = styles.map(|style| format!("{style}-application"));
     for (run, expected) in [(1, "record 1\n"), (2, "record 1\nrecord 2\n")] {
@@ -135,6 +139,11 @@ fn files_for_other_images_keep_their_data(checkout: &Checkout) {
             ));
             assert!(printed.starts_with("0\n") && printed.ends_with(expected), "{application}: {printed}");
         }
+        // The other containers have used these brokers under other addresses.
+        wait_until("the host reaches both brokers", WAIT_TIMEOUT, || {
+            let printed = Tools::at("127.0.0.1:9093").run("kafka-broker-api-versions", &[]);
+            printed.is_ok_and(|printed| printed.contains("localhost:9093") && printed.contains("localhost:9094"))
+        });
         let logs = checkout.run(&format!("{compose} logs --no-color"));
         assert!(crash_in(&logs).is_none() && !logs.contains("is lost when"), "{logs}");
         // Each `timeout` of its health check leaves an orphan.

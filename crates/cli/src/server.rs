@@ -135,6 +135,8 @@ async fn announce(node: &ServerHandle) {
         && node.wait_ready().await.is_ok()
     {
         logging::always(tracing::Level::INFO, &message);
+        // Kafka logs to standard output, and some programs read nothing else.
+        say!("{}", logging::format_line(tracing::Level::INFO, &message).trim_end());
     }
 }
 

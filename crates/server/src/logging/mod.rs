@@ -61,8 +61,12 @@ fn variable(name: &str) -> Option<String> {
 
 /// Writes a line regardless of the filter, even before logging has started.
 pub fn always(level: Level, message: &str) {
-    let formatter = FORMATTER.get().copied().unwrap_or_default();
-    write(&formatter.line(level, module_path!(), Content::of(message)));
+    write(&format_line(level, message));
+}
+
+/// Formats a message as a line of the log, with its line break.
+pub fn format_line(level: Level, message: &str) -> String {
+    FORMATTER.get().copied().unwrap_or_default().line(level, module_path!(), Content::of(message))
 }
 
 /// Writes why the node exits, in one line. In text format the line has no timestamp, like the errors of all commands.

@@ -1,0 +1,80 @@
+//! The variables of Debezium's image and of `confluent-local`, and scripts that start from the stock files.
+
+use std::fs;
+
+use raftsman_testkit::raftsman_binary;
+
+use super::container::{Container, JOINED, ROOT, SERVER, assert_started};
+
+const VARIABLES: [&str; 5] = [
+    "NODE_ID=2",
+    "NODE_ROLE=broker",
+    "ADVERTISED_HOST_NAME=edge",
+    "KAFKA_CONTROLLER_QUORUM_VOTERS=1@other:9093",
+    "KAFKA_REST_LISTENERS=http://0.0.0.0:8082",
+];
+const TRANSLATED: [&str; 4] = [
+    "KAFKA_NODE_ID=2",
+    "KAFKA_PROCESS_ROLES=broker",
+    "KAFKA_ADVERTISED_HOST_NAME=edge",
+    "KAFKA_HTTP_PROXY_LISTENER=http://0.0.0.0:8082",
+];
+
+#[track_caller]
+fn assert_not_translated(printed: &str) {
+    assert!(TRANSLATED.iter().all(|line| !printed.contains(line)), "{printed}");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_new_node_follows_the_variables_at_every_start() {
+    let mut container = Container::new();
+    let volume = container.mount("data", "/kafka/data");
+    assert_started(container.run(ROOT, &VARIABLES, &SERVER), &TRANSLATED);
+    fs::write(volume.join("raftsman-2/meta.properties"), JOINED).unwrap();
+    let expected = [&TRANSLATED[..], &["words=server", "KAFKA_LOG_DIRS=/kafka/data/raftsman-2"]].concat();
+    assert_started(container.run(ROOT, &VARIABLES, &["/docker-entrypoint.sh", "start"]), &expected);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_node_that_has_ignored_the_variables_keeps_its_settings_and_its_directory() {
+    for (directory, more) in [("/kafka/data/raftsman-1", "A=b"), ("relative", "KAFKA_LOG_DIRS=relative")] {
+        let container = Container::new();
+        container.write(&format!("/{directory}/meta.properties"), JOINED);
+        container.write(&format!("/{directory}/.image-rules"), "");
+        for _ in 0..2 {
+            let result = container.run(ROOT, &[&VARIABLES[..], &[more]].concat(), &SERVER);
+            assert_not_translated(&assert_started(result, &[&format!("KAFKA_LOG_DIRS={directory}"), "PWD=/"]));
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_variables_neither_override_a_file_nor_drop_a_protection() {
+    let container = Container::new();
+    container.write("/my.properties", "broker.id=5\nprocess.roles=controller\nadvertised.host.name=mine\n");
+    let command = ["KAFKA_REST_AUTHENTICATION_METHOD=BASIC", "/entrypoint.sh", "server", "/my.properties"];
+    assert_not_translated(&assert_started(container.run(ROOT, &VARIABLES, &command), &[]));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output() {
+    let kraft = "sed -i s/num.partitions=1/num.partitions=2/ config/kraft/server.properties
+        ./bin/kafka-storage.sh format --standalone -t any -c config/kraft/server.properties
+        ./bin/kafka-server-start.sh config/kraft/server.properties";
+    let zookeeper = "for role in server broker controller; do raftsman server --check config/$role.properties; done
+        bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
+        --override broker.id=0 --override listeners=PLAINTEXT://:9092";
+    for (user, start) in [(ROOT, kraft), ("1001:0", zookeeper)] {
+        let script = format!(
+            "{start} >/tmp/out &
+            for _ in $(seq 1200); do grep -s is-ready /tmp/out && exit; kill -0 $!; sleep 0.1; done; exit 1"
+        );
+        let container = Container::new().with_program(raftsman_binary());
+        let command = ["/entrypoint.sh", "sh", "-ec", &script];
+        assert_started(container.run(user, &["RAFTSMAN_READY_MESSAGE=is-ready"], &command), &[]);
+    }
+}
