@@ -93,7 +93,8 @@ fn every_alert_has_a_firing_and_a_silent_test_case() {
 #[test]
 fn no_query_aggregates_across_clusters() {
     for expression in expressions() {
-        let code = without_values(&expression);
+        // The legends depend on the number of clusters.
+        let code = without_values(&expression).replace("query_result(label_replace(count(", "");
         let aggregations = words(&code).filter(|word| ["sum", "min", "max", "avg", "count", "topk"].contains(word));
         // `group` is also the name of a label.
         let expected = aggregations.count() + code.matches("group by (").count();
@@ -257,7 +258,7 @@ fn file(name: &str) -> PathBuf {
     raftsman_testkit::repository().join("deploy/metrics").join(name)
 }
 
-fn promtool() -> String {
+pub(super) fn promtool() -> String {
     installed_clients().join("prometheus/debian/usr/bin/promtool").display().to_string()
 }
 

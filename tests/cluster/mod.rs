@@ -10,6 +10,7 @@ mod balance;
 mod copies;
 #[cfg(target_env = "gnu")]
 mod counts;
+mod dashboard;
 mod failed_directories;
 mod formation;
 pub mod full_disk;
