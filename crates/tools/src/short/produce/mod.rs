@@ -26,12 +26,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use futures::FutureExt;
 use raftsman_client::{Client, ConsumerRecord, Partitioner, Producer, ProducerOptions, ProducerRecord};
 use raftsman_types::ErrorCode;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
-use tokio::time::sleep;
+use tokio::time::{Instant, timeout_at};
 
 use super::position::now_ms;
 use super::progress::Progress;
@@ -52,8 +51,8 @@ use schemas::Schemas;
 
 /// How far copies are read ahead while their keys leave the original's hash in doubt.
 const LOOKAHEAD_RECORDS: usize = 1_000;
-/// When the user is told that records are waiting for that.
-const LOOKAHEAD_NOTICE: Duration = Duration::from_secs(2);
+/// A pipe that never ends may have too few keys, and must still deliver its records.
+const LOOKAHEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 #[command(
@@ -317,24 +316,18 @@ async fn readable_records(client: &Client, topic: &str) -> Result<Vec<ConsumerRe
 }
 
 /// Collects drafts until their keys show the original's hash. An error keeps its place among them.
-/// There is no timeout, because a pause in the input must not change the partitions.
 async fn look_ahead(
     placement: &mut Placement<'_>,
     drafts: &mut Receiver<Result<Draft, Failure>>,
     ahead: &mut VecDeque<Result<Draft, Failure>>,
 ) {
-    let mut notice = std::pin::pin!(sleep(LOOKAHEAD_NOTICE).fuse());
+    let deadline = Instant::now() + LOOKAHEAD_TIMEOUT;
     let mut is_in_doubt = true;
     while is_in_doubt && ahead.len() < LOOKAHEAD_RECORDS {
-        let draft = tokio::select! {
-            draft = drafts.recv() => draft,
-            () = &mut notice => {
-                complain!(
-                    "WARN records are waiting until more keys show their hash, or the input ends; --partitioner or \
-                     --keep-partitions sends them immediately"
-                );
-                continue;
-            }
+        let Ok(draft) = timeout_at(deadline, drafts.recv()).await else {
+            return complain!(
+                "WARN too few keys have arrived to recognize their hash; see --partitioner and --keep-partitions"
+            );
         };
         is_in_doubt = matches!(&draft, Some(Ok(draft)) if placement.learn_from_copy(&draft.record));
         ahead.extend(draft);
