@@ -126,7 +126,7 @@ async fn assess<F: Future<Output = bool>>(
     // A client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
     for id in Vec::from_iter(image.brokers.keys().copied()) {
         let is_alternative = id != state.config.node_id && image.is_active(id);
-        if is_alternative && may_have_controller(id, extend(GRACE / 2)).await {
+        if is_alternative && may_have_controller(id, extend(GRACE / 2).min(2 * GRACE)).await {
             return Some(all);
         }
     }
