@@ -82,6 +82,7 @@ impl RaftService {
             listed_voters: listed.into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
             limits: Some(quorum.node.limits.into()),
+            has_session_request: quorum.node.callers.has_session_request(),
             recent_brokers: quorum.node.callers.recent().iter().map(|id| id.0).collect(),
             first_users: match quorum.node.feed.image().cluster_id {
                 None => raftsman_rpc::users_to_pb(&quorum.initial_users),

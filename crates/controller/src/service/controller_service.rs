@@ -156,8 +156,7 @@ impl controller_server::Controller for ControllerService {
         &self,
         request: Request<Streaming<pb::BrokerHeartbeat>>,
     ) -> Result<Response<session::Replies>, Status> {
-        // Only the first heartbeat would name the broker, and a standby does not read it.
-        self.quorum.node.note_caller(BrokerId::NONE);
+        self.quorum.node.note_session_request();
         if self.states.borrow().leads_in_term.is_none() {
             return Err(reply::not_active(self.leader_address().as_deref()));
         }

@@ -47,10 +47,10 @@ async fn hand_over_for_stranded_brokers(quorum: &Quorum, mut states: watch::Rece
     let (mut allowed_at, mut backoff) = (Instant::now(), STRANDED_BACKOFF.0);
     while states.wait_for(|state| state.leads_in_term.is_some() && state.members.len() > 1).await.is_ok() {
         let is_same_term = std::mem::replace(&mut term, states.borrow().leads_in_term) == term;
-        was_reached = (was_reached && is_same_term) || quorum.node.has_recent_callers();
+        was_reached = (was_reached && is_same_term) || quorum.node.has_session_request();
         let is_stranded = is_same_term
             && (!was_reached || misses_brokers(&quorum.node.feed().image(), quorum.node.node_id()))
-            && quorum.node.stranded_brokers().await.iter().any(|id| !quorum.node.feed().image().is_active(*id));
+            && quorum.node.has_stranded_brokers(!was_reached).await;
         polls = if is_stranded { polls + 1 } else { 0 };
         if polls >= STRANDED_POLLS * slowdown() && Instant::now() >= allowed_at {
             quorum.election.transfer_leadership();

@@ -322,6 +322,9 @@ pub struct Member {
     /// Absent from release 0.3.0 and earlier.
     #[prost(message, optional, tag = "42")]
     pub limits: ::core::option::Option<super::super::metadata::v1::NodeLimits>,
+    /// Whether a broker has just asked it for a session. Such a request does not name the broker.
+    #[prost(bool, tag = "43")]
+    pub has_session_request: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {

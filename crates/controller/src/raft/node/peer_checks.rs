@@ -29,18 +29,24 @@ impl RaftNode {
         self.callers.note(broker);
     }
 
-    pub fn has_recent_callers(&self) -> bool {
-        !self.callers.recent().is_empty()
+    pub fn note_session_request(&self) {
+        self.callers.note_session_request();
     }
 
-    /// Returns the brokers that have recently contacted a voter that could lead, but not this controller.
-    pub async fn stranded_brokers(&self) -> Vec<BrokerId> {
+    pub fn has_session_request(&self) -> bool {
+        self.callers.has_session_request()
+    }
+
+    /// Whether a voter that could lead has recently been contacted by a fenced or unregistered broker that has not
+    /// contacted this controller. With `counts_sessions`, any broker's request for a session counts too.
+    pub async fn has_stranded_brokers(&self, counts_sessions: bool) -> bool {
         let members = self.describe_other_voters(false, extend(TIMEOUT)).await;
         let own = self.callers.recent();
         let image = self.feed.image();
-        let candidates = members.into_iter().filter_map(|(id, member)| member.filter(|_| !image.avoids_leading(id)));
-        let elsewhere = candidates.flat_map(|member| member.recent_brokers);
-        elsewhere.map(BrokerId).filter(|id| !own.contains(id)).collect()
+        let is_stranded = |id: &i32| !own.contains(&BrokerId(*id)) && !image.is_active(BrokerId(*id));
+        let mut candidates =
+            members.into_iter().filter_map(|(id, member)| member.filter(|_| !image.avoids_leading(id)));
+        candidates.any(|it| (counts_sessions && it.has_session_request) || it.recent_brokers.iter().any(is_stranded))
     }
 
     /// Has the other voters contact each other. Returns, for each one that responds, the voters that it cannot reach.
