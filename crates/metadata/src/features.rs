@@ -37,6 +37,10 @@ pub const SHARE_VERSION: &str = "share.version";
 /// Level 1 of this feature enables streams groups (KIP-1071).
 pub const STREAMS_VERSION: &str = "streams.version";
 
+/// Appears only in the registrations of brokers, and is never finalized. It identifies releases that behave differently
+/// with the same metadata records. Release 0.5.0 has level 1.
+pub const BROKER_BEHAVIOR: &str = "raftsman.broker.behavior";
+
 /// The supported features, each with its lowest and highest level. `metadata.version` 30 is Kafka's
 /// `4.3-IV0`.
 pub const SUPPORTED: &[(&str, i16, i16)] = &[
@@ -132,7 +136,12 @@ pub fn has_demotion_causes(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 5
 }
 
-/// Whether a broker's release keeps a connection to every other broker, at any finalized feature level.
+/// Whether a broker's release expects every other broker to connect to it, even one with which it shares nothing.
+pub fn awaits_all_peers(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, BROKER_BEHAVIOR).end() < 1
+}
+
+/// Whether a broker's release keeps connections to brokers that it does not follow, at any finalized feature level.
 pub fn watches_peers(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
 }

@@ -8,6 +8,7 @@
 mod acl;
 mod authorizer;
 mod config;
+mod coordinator_memory;
 mod delta;
 mod entry;
 pub mod features;
@@ -30,6 +31,7 @@ pub use acl::{
 };
 pub use authorizer::{Authorizer, AuthorizerSettings};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
+pub use coordinator_memory::{BudgetForecast, BudgetUsage, COORDINATOR_BUDGETS, CoordinatorMemory, ShardBytes};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{Activation, Ancestry, MetadataPosition};

@@ -20,6 +20,7 @@ use crate::revocable::{Check, Revocable};
 /// The path of each method, and the right on the cluster that it needs. A method without a line is
 /// not served.
 pub const METHODS: &[(&str, Operation)] = &[
+    ("/raftsman.console.v1.Console/History", ClusterAction),
     ("/raftsman.controller.v1.Controller/RegisterBroker", ClusterAction),
     ("/raftsman.controller.v1.Controller/BrokerSession", ClusterAction),
     ("/raftsman.controller.v1.Controller/WatchMetadata", ClusterAction),

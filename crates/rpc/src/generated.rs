@@ -38,3 +38,9 @@ pub mod raft {
         include!("generated/raft.rs");
     }
 }
+
+pub mod console {
+    pub mod v1 {
+        include!("generated/console.rs");
+    }
+}

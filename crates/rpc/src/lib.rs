@@ -8,6 +8,7 @@
 mod authorize;
 mod convert;
 mod generated;
+mod repeated_peers;
 pub mod replication;
 mod revocable;
 
@@ -18,12 +19,14 @@ pub use convert::{
 };
 pub use convert::{generations_from_pb, generations_to_pb, users_from_pb, users_to_pb};
 pub use convert::{suspensions_from_pb, suspensions_to_pb};
+pub use generated::console::v1 as console;
 pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;
 pub use generated::raft::v1 as raft;
 pub use generated::replica::v1 as replica;
 pub use generated::schemas::v1 as schemas;
 pub use generated::takeover::v1 as takeover;
+pub use repeated_peers::RepeatedPeers;
 
 /// The gRPC metadata key under which a controller that is not active names the active one
 /// (`host:port`).

@@ -1,6 +1,6 @@
 //! Brokers that are demoted because they cannot serve well, and broken links between brokers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use raftsman_types::{BrokerEpoch, BrokerId};
@@ -99,7 +99,11 @@ pub struct BrokerCondition {
     /// The peers to which the broker is connected, or `None` if its release does not report them.
     pub reached: Option<BTreeMap<BrokerId, BrokerEpoch>>,
     pub unreachable: BTreeMap<BrokerId, BrokerEpoch>,
+    /// The peers to which the broker needs no connection.
+    pub unwatched: BTreeSet<BrokerId>,
     pub limits: crate::NodeLimits,
+    /// Only some heartbeats have it.
+    pub memory: Option<std::sync::Arc<crate::CoordinatorMemory>>,
 }
 
 /// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. The demotion ends

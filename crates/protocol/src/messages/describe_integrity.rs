@@ -237,11 +237,19 @@ pub struct DescribedBudget {
     pub client_id: Str,
     /// Version 0.
     pub client_address: Str,
+    /// Version 0, tag 0.
+    pub filled_by: Str,
+    /// Version 0, tag 1.
+    pub stopped_node: i32,
+    /// Version 0, tag 2.
+    pub used_after: i64,
+    /// Version 0, tag 3.
+    pub limit_after: i64,
 }
 
 impl DescribedBudget {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             name: r.string(true)?,
             setting: r.string(true)?,
             used: r.i64()?,
@@ -250,8 +258,22 @@ impl DescribedBudget {
             principal: r.string(true)?,
             client_id: r.string(true)?,
             client_address: r.string(true)?,
+            filled_by: Str::default(),
+            stopped_node: 0,
+            used_after: 0,
+            limit_after: 0,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.filled_by = r.string(true)?,
+                1 => value.stopped_node = r.i32()?,
+                2 => value.used_after = r.i64()?,
+                3 => value.limit_after = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -264,7 +286,37 @@ impl DescribedBudget {
         w.string(&self.principal, true)?;
         w.string(&self.client_id, true)?;
         w.string(&self.client_address, true)?;
-        w.uvarint(0);
+        let has_filled_by = !self.filled_by.is_empty();
+        let has_stopped_node = self.stopped_node != 0;
+        let has_used_after = self.used_after != 0;
+        let has_limit_after = self.limit_after != 0;
+        w.uvarint(
+            u32::from(has_filled_by)
+                + u32::from(has_stopped_node)
+                + u32::from(has_used_after)
+                + u32::from(has_limit_after),
+        );
+        if has_filled_by {
+            w.tagged_field(0, |w| w.string(&self.filled_by, true))?;
+        }
+        if has_stopped_node {
+            w.tagged_field(1, |w| {
+                w.i32(self.stopped_node);
+                Ok(())
+            })?;
+        }
+        if has_used_after {
+            w.tagged_field(2, |w| {
+                w.i64(self.used_after);
+                Ok(())
+            })?;
+        }
+        if has_limit_after {
+            w.tagged_field(3, |w| {
+                w.i64(self.limit_after);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

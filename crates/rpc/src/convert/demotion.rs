@@ -1,4 +1,6 @@
-use raftsman_metadata::{BrokenLink, BrokerCondition, Demotion, DemotionCause, MetadataRecord, SlowResource, Slowness};
+use raftsman_metadata::{
+    BrokenLink, BrokerCondition, CoordinatorMemory, Demotion, DemotionCause, MetadataRecord, SlowResource, Slowness,
+};
 use raftsman_types::{BrokerEpoch, BrokerId, CollectMap};
 
 use super::ConvertError;
@@ -58,18 +60,25 @@ impl From<&BrokerCondition> for controller::BrokerCondition {
             reached: condition.reached.iter().flatten().map(peer).collect(),
             unreachable: condition.unreachable.iter().map(peer).collect(),
             limits: Some(condition.limits.into()),
+            unwatched: condition.unwatched.iter().map(|id| id.0).collect(),
+            repeats_peers: false,
+            memory: condition.memory.as_deref().map(Into::into),
         }
     }
 }
 
-impl From<&controller::BrokerCondition> for BrokerCondition {
-    fn from(condition: &controller::BrokerCondition) -> Self {
+impl TryFrom<&controller::BrokerCondition> for BrokerCondition {
+    type Error = ConvertError;
+
+    fn try_from(condition: &controller::BrokerCondition) -> Result<Self, ConvertError> {
         let peer = |peer: &pb::BrokerReference| (BrokerId(peer.broker), BrokerEpoch(peer.broker_epoch));
-        BrokerCondition {
+        Ok(BrokerCondition {
             has_full_disk: condition.has_full_disk,
             reached: Some(condition.reached.iter().map(peer).collect_map()),
             unreachable: condition.unreachable.iter().map(peer).collect_map(),
             limits: condition.limits.unwrap_or_default().into(),
-        }
+            unwatched: condition.unwatched.iter().copied().map(BrokerId).collect(),
+            memory: condition.memory.as_ref().map(CoordinatorMemory::try_from).transpose()?.map(Into::into),
+        })
     }
 }

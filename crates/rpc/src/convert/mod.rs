@@ -6,6 +6,7 @@ mod acl;
 mod caller;
 mod change;
 mod configs;
+mod coordinator_memory;
 mod deleted_topic;
 mod deletion;
 mod demotion;

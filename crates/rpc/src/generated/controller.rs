@@ -117,6 +117,53 @@ pub struct BrokerCondition {
     >,
     #[prost(message, optional, tag = "4")]
     pub limits: ::core::option::Option<super::super::metadata::v1::NodeLimits>,
+    /// The unfenced brokers to which the sender needs no connection.
+    #[prost(int32, repeated, tag = "5")]
+    pub unwatched: ::prost::alloc::vec::Vec<i32>,
+    /// `reached` and `unwatched` are omitted, because they are as in the stream's previous heartbeat.
+    #[prost(bool, tag = "6")]
+    pub repeats_peers: bool,
+    /// In a stream's first heartbeat, and then every few seconds. Absent before release 0.5.0.
+    #[prost(message, optional, tag = "7")]
+    pub memory: ::core::option::Option<CoordinatorMemory>,
+}
+/// Budgets are in the order: transactional IDs, groups, offsets.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CoordinatorMemory {
+    #[prost(message, repeated, tag = "1")]
+    pub budgets: ::prost::alloc::vec::Vec<BudgetUsage>,
+    #[prost(message, repeated, tag = "2")]
+    pub shards: ::prost::alloc::vec::Vec<ShardMemory>,
+    #[prost(bool, tag = "3")]
+    pub limits_partitions: bool,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BudgetUsage {
+    #[prost(uint64, tag = "1")]
+    pub used: u64,
+    #[prost(uint64, tag = "2")]
+    pub limit: u64,
+    #[prost(uint64, tag = "3")]
+    pub guaranteed: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ShardMemory {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<super::super::metadata::v1::TopicIdPartition>,
+    /// By budget.
+    #[prost(uint64, repeated, tag = "2")]
+    pub bytes: ::prost::alloc::vec::Vec<u64>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BudgetForecast {
+    #[prost(uint32, tag = "1")]
+    pub budget: u32,
+    #[prost(int32, tag = "2")]
+    pub stopped: i32,
+    #[prost(uint64, tag = "3")]
+    pub used: u64,
+    #[prost(uint64, tag = "4")]
+    pub limit: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct LogReport {
@@ -146,7 +193,7 @@ pub struct EpochEnd {
     #[prost(int64, tag = "2")]
     pub end: i64,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct BrokerHeartbeatReply {
     /// 0, 77 STALE_BROKER_EPOCH or 102 BROKER_ID_NOT_REGISTERED: register again.
     #[prost(int32, tag = "1")]
@@ -164,6 +211,12 @@ pub struct BrokerHeartbeatReply {
     /// metadata.
     #[prost(bool, optional, tag = "5")]
     pub unclean_leader_election: ::core::option::Option<bool>,
+    /// Whether the controller knows `unwatched` and `repeats_peers`. False before release 0.5.0.
+    #[prost(bool, tag = "6")]
+    pub accepts_peer_exceptions: bool,
+    /// For each of the broker's budgets, the other broker's failure that would fill it most.
+    #[prost(message, repeated, tag = "7")]
+    pub forecasts: ::prost::alloc::vec::Vec<BudgetForecast>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WatchMetadataRequest {

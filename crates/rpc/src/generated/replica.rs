@@ -34,6 +34,9 @@ pub struct ReadRangeReply {
 pub struct UnreadRequest {
     #[prost(message, repeated, tag = "1")]
     pub positions: ::prost::alloc::vec::Vec<Position>,
+    /// The number of requests that share one time limit for reading log files. 0 means 1.
+    #[prost(uint32, tag = "2")]
+    pub parts: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Position {

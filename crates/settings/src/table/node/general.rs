@@ -45,6 +45,8 @@ settings! {
         "Regular expression for the topics that have consumer lag metrics. By default, all do."
     METRICS_LAG_TOPIC_EXCLUDE: String = "metrics.lag.topic.exclude", TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Regular expression for the topics that have no consumer lag metrics, even if they are included."
+    METRICS_LAG_MAX_OFFSETS: i32 = "metrics.lag.max.offsets", int(0), "500000", Running, Live WhereSet, Raftsman;
+        "Maximum number of committed offsets for which a broker reports consumer lag. Groups in use come first."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet, Raftsman;
         "host:port of the web console, or none. With SASL/PLAIN, no TLS and no authorizer, the console is disabled \
          unless this setting or console.login.enable is set."

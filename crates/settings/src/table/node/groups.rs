@@ -27,7 +27,7 @@ settings! {
         "Numeric compression codec of __consumer_offsets."
     OFFSET_METADATA_MAX_BYTES: i32 = "offset.metadata.max.bytes", INT, "4096", AtStart, Live, Kafka;
         "Maximum size of the metadata stored with a committed offset."
-    OFFSETS_RETENTION_MINUTES: i32 = "offsets.retention.minutes", int(1), "10080", AtStart, Live, Kafka;
+    OFFSETS_RETENTION_MINUTES: i32 = "offsets.retention.minutes", int(1), "10080", ClusterWide, Live, Kafka;
         "Retention time for the committed offsets of an empty group."
     OFFSETS_RETENTION_CHECK_INTERVAL_MS: i64 = "offsets.retention.check.interval.ms",
         long(1), "600000", AtStart, Live, Kafka;

@@ -7,7 +7,8 @@ settings! {
     TRANSACTIONAL_IDS_MAX_BYTES: i64 = "transactional.ids.max.bytes", LONG, "-1", Running, Live WhereSet, Raftsman;
         "Memory for the transactional IDs that a broker coordinates. Beyond it, new IDs are rejected. \
          -1 derives it from the memory limit."
-    TRANSACTIONAL_ID_EXPIRATION_MS: i32 = "transactional.id.expiration.ms", int(1), "604800000", AtStart, Live, Kafka;
+    TRANSACTIONAL_ID_EXPIRATION_MS: i32 = "transactional.id.expiration.ms",
+        int(1), "604800000", ClusterWide, Live, Kafka;
         "Idle time after which a transactional ID expires."
     TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS: i32 =
         "transaction.abort.timed.out.transaction.cleanup.interval.ms", int(1), "10000", AtStart, Idle, Kafka;
