@@ -1,5 +1,4 @@
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_types::WallTime;
@@ -11,20 +10,16 @@ use crate::Incident;
 
 /// An offset expiry pass pauses after writing this many records, so that it does not block requests for long.
 const RECORDS_PER_PASS: usize = 1_000;
-/// How long an unfinished offset expiry pass pauses to let other requests be served.
-const PAUSE: Duration = Duration::from_millis(50);
-
-/// Schedules the next expiry pass. An unfinished pass resumes at the group `unfinished` after a short pause. Otherwise
-/// a new pass starts after the check interval.
-pub(super) fn schedule(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
-    let after = if unfinished.is_some() { PAUSE } else { ctx.config.offsets_retention_check_interval.max(PAUSE) };
-    ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
-}
 
 impl Groups {
-    pub(super) fn expire_offsets(&self, ctx: &mut EventContext<'_>, first: &Str) {
+    pub(super) fn schedule_expiry(&mut self, ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
+        let interval = ctx.config.offsets_retention_check_interval;
+        self.expiry.schedule(ctx.deadlines, Timer::Expiry, ctx.now.monotonic, interval, unfinished);
+    }
+
+    pub(super) fn expire_offsets(&mut self, ctx: &mut EventContext<'_>, first: &Str) {
         if ctx.now.is_expiry_suspended {
-            return schedule(ctx, None);
+            return self.schedule_expiry(ctx, None);
         }
         let mut pending: BTreeMap<&Str, BTreeSet<(&Str, i32)>> = BTreeMap::new();
         for (group_id, topic, partition, _) in pending_offsets(ctx.stored) {
@@ -33,11 +28,11 @@ impl Groups {
         // Skip share groups, which never expire.
         for (group_id, stored) in ctx.state.groups_from(first.clone()).filter(|(_, stored)| stored.share.is_none()) {
             if ctx.written().len() >= RECORDS_PER_PASS {
-                return schedule(ctx, Some(group_id.clone()));
+                return self.schedule_expiry(ctx, Some(group_id.clone()));
             }
             self.expire_group(ctx, group_id, stored, &pending.remove(group_id).unwrap_or_default());
         }
-        schedule(ctx, None);
+        self.schedule_expiry(ctx, None);
     }
 
     fn expire_group(
@@ -60,7 +55,8 @@ impl Groups {
                 None => (retention(self.classic.get(group_id)), Vec::new()),
             },
         };
-        let expired = decide_expiry(ctx.config, ctx.now.wall, group_id, stored, &retention, pending);
+        let retention_ms = self.expiry.retention_ms(ctx.config.offsets_retention_ms);
+        let expired = decide_expiry(retention_ms, ctx.now.wall, group_id, stored, &retention, pending);
         let offsets = expired.iter().filter(|record| matches!(record, Record::Offset { .. })).count();
         if offsets > 0 {
             ctx.report(Incident::OffsetsExpired { group: group_id.clone(), offsets });

@@ -33,11 +33,12 @@ use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
+use raftsman_settings::node::OFFSETS_RETENTION_MINUTES;
 use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use crate::CoordinatorMetrics;
-use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, Record as _, RequestId};
+use crate::runtime::{self, Budget, Deadlines, Demand, ExpirySchedule, Input, Machine, Origin, Record as _, RequestId};
 use classic::Group;
 pub use config::{Assignor, Bounded, ConsumerGroupConfig, CoordinatorConfig, ShareGroupConfig, StreamsGroupConfig};
 pub use consumer::Wait;
@@ -59,6 +60,7 @@ use topic_changes::TopicChanges;
 pub struct Groups {
     classic: HashMap<Str, Group>,
     member_timers: MemberTimers,
+    expiry: ExpirySchedule,
     /// The latest cluster metadata, used to look up topics and per-group settings.
     image: Arc<MetadataImage>,
     /// Whether a metadata image has arrived since this partition was loaded.
@@ -155,7 +157,7 @@ impl Machine for Groups {
         for (id, stored) in ctx.state.groups() {
             groups.load_group(ctx, id, stored);
         }
-        expiry::schedule(ctx, None);
+        groups.schedule_expiry(ctx, None);
         groups
     }
 
@@ -295,6 +297,8 @@ impl Groups {
             }
         }
         self.share_groups.schedule(ctx, image);
+        let retention_ms = image.cluster_setting(OFFSETS_RETENTION_MINUTES).map(|minutes| i64::from(minutes) * 60_000);
+        self.expiry.set_dynamic_retention(ctx.deadlines, Timer::Expiry, ctx.now.monotonic, retention_ms);
     }
 
     fn on_member_timer(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, member_id: &Str, wait: Wait) {

@@ -9,15 +9,32 @@ use super::consumer::{rejected_description, rejected_heartbeat};
 use super::offsets::{rejected_commit, rejected_delete, rejected_fetch};
 use super::share::{rejected_share_description, rejected_share_heartbeat};
 use super::{Reply, Request, streams};
+use crate::runtime::Budget;
 
 impl Request {
     /// The response to a request that failed as a whole.
     pub fn rejection(&self, version: i16, error: ErrorCode) -> Reply {
-        let setting = if error == ErrorCode::ThrottlingQuotaExceeded { OFFSETS_MAX_BYTES } else { GROUPS_MAX_BYTES };
+        self.explained_rejection(version, error, &|_| None)
+    }
+
+    /// Like [`rejection`](Self::rejection). `filled_by` names the other state that takes the memory of a full budget.
+    pub fn explained_rejection(
+        &self,
+        version: i16,
+        error: ErrorCode,
+        filled_by: &dyn Fn(Budget) -> Option<&'static str>,
+    ) -> Reply {
+        let (budget, setting) = if error == ErrorCode::ThrottlingQuotaExceeded {
+            (Budget::Offsets, OFFSETS_MAX_BYTES)
+        } else {
+            (Budget::Groups, GROUPS_MAX_BYTES)
+        };
         let error = self.expected_error(error);
         // A group that has too many members responds by itself, so here the error means that the budget is exhausted.
-        let message = (error == ErrorCode::GroupMaxSizeReached)
-            .then(|| format!("The coordinator has no room for more groups or members ({setting}).").into());
+        let message = (error == ErrorCode::GroupMaxSizeReached).then(|| {
+            let cause = filled_by(budget).map(|kind| format!(" Its memory is filled by {kind}.")).unwrap_or_default();
+            format!("The coordinator has no room for more groups or members ({setting}).{cause}").into()
+        });
         match self {
             Request::JoinGroup(request) => Reply::JoinGroup(rejected_join(version, error, request.member_id.clone())),
             Request::SyncGroup(_) => Reply::SyncGroup(rejected_sync(error)),

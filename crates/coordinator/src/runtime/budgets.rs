@@ -93,9 +93,15 @@ impl Budgets {
     /// The usage up to which `budget` admits new groups or ids, while the other budgets keep their usage.
     pub fn limit(&self, budget: Budget) -> usize {
         match self.is_pooled(budget) {
-            true => self.pool.limit.load(Relaxed).saturating_sub(self.claimed_by_others(budget)).max(self.floor()),
+            true => self.share_of(self.pool.limit.load(Relaxed).saturating_sub(self.claimed_by_others(budget))),
             false => self.account(budget).memory.limit(),
         }
+    }
+
+    /// The limit for a kind of state to which the others leave `available` bytes of the pool. The part that stays free
+    /// grows with the usage, so when one kind is full, all smaller kinds still have room.
+    pub fn share_of(&self, available: usize) -> usize {
+        (available - available / 32).max(self.floor())
     }
 
     /// The part of the pool that each kind of state can use, however much the others take.
@@ -147,7 +153,7 @@ impl Budgets {
         // Members outlive a restart and would move the reserve each time, until the node runs out of memory.
         let bounded = moved.min(size / 8);
         let (moved, allowance) = match priority {
-            Priority::New => return used + bytes <= limit,
+            Priority::New => return self.used(budget) + bytes <= self.limit(budget),
             Priority::Admitted => (bounded, step / 2),
             Priority::Growth => (bounded, step),
             Priority::Rejoin => (bounded, reserve),
@@ -169,7 +175,7 @@ impl Budgets {
         &self.accounts[budget as usize]
     }
 
-    fn is_pooled(&self, budget: Budget) -> bool {
+    pub fn is_pooled(&self, budget: Budget) -> bool {
         self.account(budget).is_pooled.load(Relaxed)
     }
 
@@ -260,22 +266,22 @@ mod tests {
     }
 
     #[test]
-    fn one_kind_can_take_the_pool_except_for_the_floors_of_the_others() {
-        let mut broker = Broker::start(None, [0; 3]);
-        let added = Budget::ALL.map(|budget| broker.fill(budget, Priority::New, 0));
-        assert_eq!(added, [POOL - 2 * FLOOR, FLOOR, FLOOR]);
-        assert_eq!(Budget::ALL.map(|budget| broker.0.limit(budget)), added);
+    fn a_full_budget_leaves_space_for_smaller_ones_that_are_above_their_floors() {
+        let mut broker = Broker::start(None, [0, 2 * FLOOR, 0]);
+        let [ids, groups, offsets] = Budget::ALL.map(|budget| broker.fill(budget, Priority::New, 0));
+        assert_eq!(ids, (POOL - 3 * FLOOR) / 32 * 31);
+        assert!(groups > FLOOR && offsets >= FLOOR && ids + groups + offsets <= POOL - 2 * FLOOR);
         broker.1[0].set(POOL / 2);
-        assert_eq!(broker.fill(Budget::Offsets, Priority::New, 0), POOL / 2 - 2 * FLOOR);
+        assert!(broker.fill(Budget::Offsets, Priority::New, 0) > POOL / 3);
     }
 
     #[test]
     fn loaded_state_and_fixed_budgets_count_against_the_pool() {
         let mut restarted = Broker::start(None, [POOL / 2, POOL / 4, 0]);
-        assert_eq!(restarted.fill(Budget::Offsets, Priority::New, 0), POOL / 4);
+        assert_eq!(restarted.fill(Budget::Offsets, Priority::New, 0), POOL / 4 / 32 * 31);
         let mut fixed = Broker::start(Some(POOL), [0, POOL / 2, 0]);
         fixed.0.set_pool(POOL, POOL / 4);
-        assert_eq!(fixed.fill(Budget::Offsets, Priority::New, 0), POOL / 4 - FLOOR);
+        assert_eq!(fixed.fill(Budget::Offsets, Priority::New, 0), (POOL / 4 - FLOOR) / 32 * 31);
         assert_eq!(fixed.fill(Budget::Groups, Priority::New, 0), POOL / 2);
     }
 

@@ -147,6 +147,11 @@ impl<M: Machine> Shard<M> {
         self.stored.state()
     }
 
+    /// The estimated memory of the stored state, which the partition's next leader would load.
+    pub fn bytes(&self, budget: Budget) -> usize {
+        self.stored.bytes(budget)
+    }
+
     /// The newest write that is in the log.
     pub fn last_write(&self) -> WriteId {
         self.deferred.last_write()

@@ -33,9 +33,12 @@ use std::sync::Arc;
 use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::TRANSACTION_VERSION;
 use raftsman_protocol::Str;
+use raftsman_settings::node::TRANSACTIONAL_ID_EXPIRATION_MS;
 use rand::Rng;
 
-use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, RequestId, may_write_tags};
+use crate::runtime::{
+    self, Budget, Deadlines, Demand, ExpirySchedule, Input, Machine, Origin, RequestId, may_write_tags,
+};
 use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
@@ -50,6 +53,7 @@ pub use transaction::{DeferredMarkers, State, Status, Transaction};
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
+    expiry: ExpirySchedule,
     /// The number of in-flight calls for deferred markers, by transactional id.
     deferred_calls: HashMap<Str, usize>,
     image: Arc<MetadataImage>,
@@ -115,6 +119,8 @@ impl Machine for Transactions {
             Input::TopicsChanged(image) => {
                 self.omits_tags = !may_write_tags(image) && !image.features.contains_key(TRANSACTION_VERSION);
                 self.set_image(ctx, image);
+                let retention_ms = image.cluster_setting(TRANSACTIONAL_ID_EXPIRATION_MS).map(i64::from);
+                self.expiry.set_dynamic_retention(ctx.deadlines, Timer::Expiry, ctx.now.monotonic, retention_ms);
             }
             Input::TopicsDeleted(_) => {}
         }

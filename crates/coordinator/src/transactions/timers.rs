@@ -14,8 +14,6 @@ const GRACE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 /// The approximate maximum number of transactional ids that one expiry pass deletes. Later passes delete the rest.
 const RECORDS_PER_PASS: usize = 1_000;
-/// The pause between two expiry passes, during which other requests are served.
-const PAUSE: Duration = Duration::from_millis(50);
 
 impl Transactions {
     /// Creates the state machine for a loaded partition, and sets the timers of its unfinished transactions.
@@ -33,7 +31,7 @@ impl Transactions {
             }
             loaded.finish_step(ctx, id);
         }
-        schedule_expiry(ctx, None);
+        loaded.schedule_expiry(ctx, None);
         loaded
     }
 
@@ -84,10 +82,10 @@ impl Transactions {
     /// Deletes transactional ids that have been unused for `transactional.id.expiration.ms`.
     pub(super) fn expire(&mut self, ctx: &mut EventContext<'_>, first: &Str) {
         if ctx.now.is_expiry_suspended {
-            return schedule_expiry(ctx, None);
+            return self.schedule_expiry(ctx, None);
         }
         let now = ctx.now.wall.0;
-        let retention = ctx.config.id_expiration_ms;
+        let retention = self.expiry.retention_ms(ctx.config.id_expiration_ms);
         let is_expired = |stored: &Transaction| {
             !stored.status.is_open()
                 && now.saturating_sub(stored.updated_ms) >= retention
@@ -104,15 +102,13 @@ impl Transactions {
         }
         let unfinished = records.last().filter(|_| records.len() == RECORDS_PER_PASS).map(|last| last.id.clone());
         ctx.write(records);
-        schedule_expiry(ctx, unfinished);
+        self.schedule_expiry(ctx, unfinished);
     }
-}
 
-/// Schedules the next expiry pass. An unfinished pass resumes at the id `unfinished` after a short pause. Otherwise a
-/// new pass starts after the check interval.
-fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
-    let after = if unfinished.is_some() { PAUSE } else { ctx.config.id_expiration_check_interval.max(PAUSE) };
-    ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
+    fn schedule_expiry(&mut self, ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
+        let interval = ctx.config.id_expiration_check_interval;
+        self.expiry.schedule(ctx.deadlines, Timer::Expiry, ctx.now.monotonic, interval, unfinished);
+    }
 }
 
 /// Returns the time until a loaded transaction times out, but at least `GRACE`. The remaining time is capped at the

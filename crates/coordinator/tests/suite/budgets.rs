@@ -5,7 +5,7 @@ use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_coordinator::runtime::{Budget, Machine, TransactionEnd};
 use raftsman_coordinator::share_state::{self, Action, Key, ShareState};
 use raftsman_coordinator::transactions::{Call, CallResult, Transactions, TransactionsConfig};
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_types::{ErrorCode, ProducerId, Uuid};
 
 use crate::harness::script::Line;
@@ -200,4 +200,38 @@ fn only_new_share_partitions_are_rejected() {
     assert_eq!(flood("g{}", |group| send(group, read(1))), ErrorCode::ThrottlingQuotaExceeded);
     assert_eq!([send("g1", read(2)), send("g1", Action::Delete), send("h1", read(1))], [Ok(()); 3]);
     assert!(used(&bench) > LIMIT, "admitted groups use the reserve");
+}
+
+/// Expects state from time 0 with a static retention of one minute. `minute` is in the unit of `setting`.
+fn check_dynamic_retention<M: Machine>(mut bench: BenchOf<M>, setting: &str, minute: u64) {
+    let set_minutes = |bench: &mut BenchOf<M>, minutes: u64| {
+        let mut image = MetadataImage::default();
+        let settings = image.configs.entry(ConfigResource::cluster()).or_default();
+        settings.insert(setting.into(), (minutes * minute).to_string().into());
+        bench.change_topics(image);
+    };
+    set_minutes(&mut bench, 1_000);
+    bench.reload();
+    bench.pass_to(125 * 60_000);
+    set_minutes(&mut bench, 126);
+    bench.pass_to(125 * 60_000 + 1_000);
+    assert!(used(&bench) > 0, "the state has expired too early");
+    set_minutes(&mut bench, 125);
+    bench.pass_to(125 * 60_000 + 2_000);
+    assert_eq!(used(&bench), 0);
+}
+
+#[test]
+fn a_dynamic_expiration_frees_transactional_ids_immediately_but_never_early() {
+    let mut bench = limited::<Transactions>(TransactionsConfig { id_expiration_ms: 60_000, ..Default::default() });
+    bench.ask(4, "c", &transactions::request(&Line::parse("init t")).expect("a request"));
+    bench.respond_to_call(CallResult::ProducerId("t".into(), Ok(ProducerId(7))));
+    check_dynamic_retention(bench, "transactional.id.expiration.ms", 60_000);
+}
+
+#[test]
+fn a_dynamic_retention_frees_offsets_immediately_but_never_early() {
+    let mut bench: Bench = limited(CoordinatorConfig { offsets_retention_ms: 60_000, ..Default::default() });
+    assert_eq!(send(&mut bench, "commit g offsets=t-0:1"), Ok(()));
+    check_dynamic_retention(bench, "offsets.retention.minutes", 1);
 }

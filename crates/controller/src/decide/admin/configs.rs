@@ -203,6 +203,7 @@ fn plan(
         checked.map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Broker {
+        super::expirations::check(image, &before, &after)?;
         // Of the broker settings, check only the retention and cleanup defaults for conflicts. As in Kafka, conflicts
         // between other broker settings are accepted until a topic uses those settings.
         let mut altered = image.clone();

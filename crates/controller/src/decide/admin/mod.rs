@@ -15,6 +15,7 @@ mod dead_letters;
 mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
+mod expirations;
 mod incremental_alter_configs;
 mod links;
 mod maintenance;

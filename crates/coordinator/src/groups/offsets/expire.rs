@@ -5,7 +5,7 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_types::WallTime;
 
 use super::delete::{group_tombstones, offset_tombstone};
-use crate::groups::{CoordinatorConfig, Record, StoredGroup};
+use crate::groups::{Record, StoredGroup};
 
 /// When the retention of a group's offsets starts (KIP-211, KIP-496).
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(crate) enum Retention<'a> {
 /// Returns tombstones for a group's expired offsets, and for the group itself if it is empty and has no offsets left.
 /// Offsets that an open transaction may change (`pending`) are kept, and so is their group.
 pub(crate) fn decide_expiry(
-    config: &CoordinatorConfig,
+    retention_ms: i64,
     now: WallTime,
     group_id: &Str,
     stored: &StoredGroup,
@@ -36,7 +36,7 @@ pub(crate) fn decide_expiry(
     pending: &BTreeSet<(&Str, i32)>,
 ) -> Vec<Record> {
     let expired = stored.offsets().filter(|(topic, partition, value)| {
-        is_expired(config, now, topic, value, retention) && !pending.contains(&(*topic, *partition))
+        is_expired(retention_ms, now, topic, value, retention) && !pending.contains(&(*topic, *partition))
     });
     let mut records: Vec<Record> =
         expired.map(|(topic, partition, _)| offset_tombstone(group_id, topic, partition)).collect();
@@ -48,7 +48,7 @@ pub(crate) fn decide_expiry(
 }
 
 fn is_expired(
-    config: &CoordinatorConfig,
+    retention_ms: i64,
     now: WallTime,
     topic: &Str,
     value: &OffsetCommitValue,
@@ -64,7 +64,7 @@ fn is_expired(
         // The commit specified its own retention time (OffsetCommit versions 2 to 4).
         return now.0 >= value.expire_timestamp;
     }
-    now.0.saturating_sub(since_ms) >= config.offsets_retention_ms
+    now.0.saturating_sub(since_ms) >= retention_ms
 }
 
 #[cfg(test)]
@@ -98,8 +98,7 @@ mod tests {
     ) -> Vec<String> {
         let pending: Vec<Str> = pending.iter().map(|topic| (*topic).into()).collect();
         let pending = pending.iter().map(|topic| (topic, 0)).collect();
-        let config = CoordinatorConfig { offsets_retention_ms: 7 * DAY, ..CoordinatorConfig::default() };
-        let records = decide_expiry(&config, WallTime(now_ms), &"g".into(), stored, retention, &pending);
+        let records = decide_expiry(7 * DAY, WallTime(now_ms), &"g".into(), stored, retention, &pending);
         records
             .iter()
             .map(|record| match record {

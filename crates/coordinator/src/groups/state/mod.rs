@@ -194,6 +194,13 @@ impl StoredGroup {
         self.metadata.is_some() || self.consumer.is_some() || self.share.is_some() || self.streams.is_some()
     }
 
+    /// Whether the group has members that commit offsets. A classic group's count from the end of their rebalance.
+    pub fn has_members(&self) -> bool {
+        self.metadata.as_ref().is_some_and(|group| !group.members.is_empty())
+            || self.consumer.as_ref().is_some_and(|group| !group.is_empty())
+            || self.streams.as_ref().is_some_and(|group| !group.is_empty())
+    }
+
     /// Returns the group's committed offsets as (topic, partition, value).
     pub fn offsets(&self) -> impl Iterator<Item = (&Str, i32, &OffsetCommitValue)> {
         self.offsets
