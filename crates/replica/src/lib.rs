@@ -67,6 +67,7 @@ mod wakes;
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
 pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig, StreamTimeouts};
+pub use consumer_lag::LagSurvey;
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatOutcome;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};

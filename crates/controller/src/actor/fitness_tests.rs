@@ -18,6 +18,7 @@ pub(super) struct Faults<'a> {
     pub connecting: &'a [(i32, i32)],
     pub full: &'a [i32],
     pub silent: &'a [i32],
+    pub unwatched: &'a [(i32, i32)],
 }
 
 fn cluster(min_insync_replicas: i32, level: i16) -> Bench {
@@ -49,12 +50,14 @@ pub(super) fn run(bench: &mut Bench, ms: u64, faults: Faults<'_>) {
         bench.now += 200;
         for from in (1..=3).filter(|id| !faults.silent.contains(id)) {
             let peers = (1..=3).filter(|to| *to != from && !faults.connecting.contains(&(from, *to)));
-            let peers = peers.map(|to| (BrokerId(to), bench.reference(to).broker_epoch));
+            let (unwatched, peers): (Vec<_>, _) = peers.partition(|to| faults.unwatched.contains(&(from, *to)));
+            let peers = peers.into_iter().map(|to| (BrokerId(to), bench.reference(to).broker_epoch));
             let (unreachable, reached) = peers.partition(|(to, _)| faults.broken.contains(&(from, to.0)));
             let condition = BrokerCondition {
                 has_full_disk: faults.full.contains(&from),
                 reached: Some(reached),
                 unreachable,
+                unwatched: unwatched.into_iter().map(BrokerId).collect(),
                 ..Default::default()
             };
             let heartbeat = Heartbeat { condition, ..bench.beat(from) };
@@ -234,4 +237,23 @@ fn a_single_controller_does_not_fence_a_majority_that_another_broker_reaches() {
     assert_eq!(reactions(&bench), (0, 0));
     run(&mut bench, 200, Faults { connecting: &[(1, 2), (1, 3)], ..blocked });
     assert_eq!(reactions(&bench), (0, 2));
+}
+
+#[test]
+fn a_silent_broker_that_no_witness_watches_is_judged_by_the_watched_ones() {
+    let mut bench = cluster(2, 5);
+    let blocked = Faults { silent: &[2, 3], unwatched: &[(1, 3)], ..Faults::default() };
+    run(&mut bench, 20_000, blocked);
+    assert_eq!(reactions(&bench), (0, 0));
+    run(&mut bench, 200, Faults { connecting: &[(1, 2)], ..blocked });
+    assert_eq!(reactions(&bench), (0, 2));
+}
+
+#[test]
+fn a_broken_link_is_forgotten_when_it_is_no_longer_needed() {
+    let mut bench = cluster(2, 5);
+    run(&mut bench, 3000, Faults { broken: &[(2, 3)], ..Faults::default() });
+    assert_eq!(bench.log.broken_links().count(), 1);
+    run(&mut bench, 3000, Faults { unwatched: &[(2, 3)], ..Faults::default() });
+    assert_eq!(bench.log.broken_links().count(), 0);
 }

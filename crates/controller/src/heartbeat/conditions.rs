@@ -64,6 +64,11 @@ impl Conditions {
         self.reports.get(&from).and_then(|it| it.condition.reached.as_ref()).is_some_and(|it| it.contains_key(&to))
     }
 
+    /// Whether broker `from` has reported that it needs no connection to broker `to`.
+    pub fn ignores(&self, from: BrokerId, to: BrokerId) -> bool {
+        self.reports.get(&from).is_some_and(|it| it.condition.unwatched.contains(&to))
+    }
+
     fn update_suspicions(&mut self, now: MonotonicTime, image: &MetadataImage) {
         let reported = self.reports.iter().flat_map(|(from, report)| {
             let peers = report.condition.unreachable.iter();
@@ -82,6 +87,7 @@ impl Conditions {
             fitness.full.extend(condition.has_full_disk.then_some(*id));
             let Some(reached) = &condition.reached else { continue };
             let missing = active.iter().filter(|it| it.id != *id && reached.get(&it.id) != Some(&it.broker_epoch));
+            let missing = missing.filter(|peer| !condition.unwatched.contains(&peer.id));
             fitness.unconfirmed.extend(missing.map(|peer| (*id, peer.id)));
         }
         let wait = if fitness.unconfirmed.len() > self.suspected.len() { MAX_GATHERING_TIME } else { GATHERING_TIME };

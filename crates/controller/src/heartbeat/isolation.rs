@@ -152,7 +152,11 @@ impl Isolation {
         }
         let (silent, witnesses): (Vec<_>, Vec<_>) =
             self.heard.keys().copied().partition(|id| self.has_gone_silent(now, *id));
-        let is_running = |id| silent.contains(&id) && witnesses.iter().any(|from| conditions.reaches(*from, id));
+        let is_reached = |id| witnesses.iter().any(|from| conditions.reaches(*from, id));
+        // A broker that no witness watches is judged by the other silent brokers.
+        let is_any_reached = silent.iter().any(|id| is_reached(*id));
+        let is_unwatched = |id| witnesses.iter().all(|from| !image.is_active(*from) || conditions.ignores(*from, id));
+        let is_running = |id| silent.contains(&id) && (is_reached(id) || (is_any_reached && is_unwatched(id)));
         if is_majority(image, |id| silent.contains(&id)) {
             self.isolated_at = Some(now);
         }

@@ -29,6 +29,7 @@ pub(crate) use node::{Proposal, QuorumState};
 pub(crate) use quorum::Quorum;
 pub(crate) use service::RaftService;
 pub use storage::METADATA_DIRECTORIES;
+pub(crate) use storage::feed::SharedSnapshot;
 pub(crate) use storage::feed::{FeedRead, MetadataFeed};
 pub(crate) use storage::identity::Binding;
 pub use storage::inspection::Inspection;

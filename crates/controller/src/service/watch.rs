@@ -8,11 +8,13 @@ use tokio::sync::{mpsc, watch};
 use tonic::Status;
 
 use super::reply;
-use crate::raft::{FeedRead, Quorum, snapshot_parts};
+use crate::raft::{FeedRead, Quorum, SharedSnapshot, snapshot_parts};
 
 const MAX_BATCHES_PER_READ: usize = 64;
 /// How long to wait for this controller to catch up when a watcher already has a newer metadata version.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long an encoded snapshot is kept for further watchers.
+const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
 
 /// The maximum number of updates that are queued for a watcher.
 pub(super) const MAX_QUEUED_UPDATES: usize = 4;
@@ -37,7 +39,7 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
         versions.mark_unchanged();
         let sent = match feed.read_from(version, MAX_BATCHES_PER_READ) {
             FeedRead::Batches(batches) => send_batches(batches, &updates, &mut version).await,
-            FeedRead::Snapshot(image) => send_snapshot(*image, &updates, &mut version).await,
+            FeedRead::Snapshot(snapshot) => send_snapshot(snapshot, &updates, &mut version).await,
             FeedRead::UpToDate => tokio::select! {
                 changed = versions.changed() => changed.is_ok(),
                 () = updates.closed() => false,
@@ -94,13 +96,27 @@ async fn send_batches(batches: Vec<Bytes>, updates: &Updates, version: &mut u64)
     true
 }
 
-async fn send_snapshot(image: raftsman_metadata::MetadataImage, updates: &Updates, version: &mut u64) -> bool {
-    for part in snapshot_parts(&image) {
-        let update = pb::metadata_update::Update::Snapshot(part.to_bytes());
+async fn encode(snapshot: Arc<SharedSnapshot>) -> Vec<Bytes> {
+    let mut parts = Vec::new();
+    for part in snapshot_parts(&snapshot.image) {
+        parts.push(part.to_bytes());
+        // The other watchers' streams run on this thread.
+        tokio::task::yield_now().await;
+    }
+    tokio::spawn(async move {
+        tokio::time::sleep(SNAPSHOT_RETENTION).await;
+        drop(snapshot);
+    });
+    parts
+}
+
+async fn send_snapshot(snapshot: Arc<SharedSnapshot>, updates: &Updates, version: &mut u64) -> bool {
+    for part in snapshot.parts.get_or_init(|| encode(Arc::clone(&snapshot))).await {
+        let update = pb::metadata_update::Update::Snapshot(part.clone());
         if updates.send(Ok(pb::MetadataUpdate { update: Some(update) })).await.is_err() {
             return false;
         }
     }
-    *version = image.version;
+    *version = snapshot.image.version;
     true
 }

@@ -7,7 +7,7 @@
 
 mod remote;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -34,11 +34,30 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 /// A partition and the offsets to scan in it.
 type Unread = (TopicIdPartition, Range<Offset>);
 
+/// One measurement that is split into several calls to limit its memory. The calls share the time limits.
+pub struct LagSurvey {
+    parts: u32,
+    /// The leaders that have failed to respond, and are not asked again.
+    silent: BTreeSet<BrokerId>,
+}
+
+impl LagSurvey {
+    pub fn in_parts(parts: usize) -> LagSurvey {
+        LagSurvey { parts: parts.try_into().unwrap_or(u32::MAX), silent: BTreeSet::new() }
+    }
+}
+
 impl ReplicaManager {
     /// Returns the consumer lag at each position, in the same order. An entry is `None` for a partition
     /// without a leader, or whose leader does not respond. Asks a leader only if this broker has no in-sync
     /// replica. Never waits for a disk.
     pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
+        self.survey_lag(&mut LagSurvey::in_parts(1), positions).await
+    }
+
+    /// Like [`consumer_lag`](Self::consumer_lag), for one part of a survey.
+    pub async fn survey_lag(&self, survey: &mut LagSurvey, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
+        let parts = survey.parts;
         let image = self.inner.core.image();
         let me = self.inner.core.me();
         let mut responses = vec![None; positions.len()];
@@ -55,18 +74,20 @@ impl ReplicaManager {
                     here.push(index);
                     replicas.push(Some((replica, *offset)));
                 }
+                None if survey.silent.contains(&leader) => {}
                 None => elsewhere.entry(leader).or_default().push(index),
             }
         }
-        let own = self.consumer_lag_of(replicas);
+        let own = self.consumer_lag_of(replicas, parts);
         let others = elsewhere.iter().filter_map(|(leader, indexes)| {
             let asked: Vec<Position> = indexes.iter().map(|index| positions[*index]).collect();
             let address = LeaderAddress::of(&image, *leader)?;
-            Some(async move { (indexes, remote::ask(&self.inner.core, *leader, &address, &asked).await) })
+            Some(async move { (*leader, indexes, remote::ask(&self.inner, *leader, &address, &asked, parts).await) })
         });
         let (own, others) = tokio::join!(own, join_all(others));
-        for (indexes, lag) in others.into_iter().chain([(&here, own)]) {
-            for (index, lag) in indexes.iter().zip(lag) {
+        for (broker, indexes, lag) in others.into_iter().chain([(me, &here, Some(own))]) {
+            survey.silent.extend(lag.is_none().then_some(broker));
+            for (index, lag) in indexes.iter().zip(lag.unwrap_or_default()) {
                 responses[*index] = lag;
             }
         }
@@ -74,12 +95,16 @@ impl ReplicaManager {
     }
 
     /// Like [`consumer_lag`](Self::consumer_lag), from this broker's replicas only.
-    pub(crate) async fn local_consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
+    pub(crate) async fn local_consumer_lag(&self, positions: Vec<Position>, parts: u32) -> Vec<Option<ConsumerLag>> {
         let replicas = positions.into_iter().map(|(at, offset)| Some((self.partition(at)?, offset)));
-        self.consumer_lag_of(replicas.collect()).await
+        self.consumer_lag_of(replicas.collect(), parts).await
     }
 
-    async fn consumer_lag_of(&self, positions: Vec<Option<(Arc<Partition>, Offset)>>) -> Vec<Option<ConsumerLag>> {
+    async fn consumer_lag_of(
+        &self,
+        positions: Vec<Option<(Arc<Partition>, Offset)>>,
+        parts: u32,
+    ) -> Vec<Option<ConsumerLag>> {
         let nothing = vec![None; positions.len()];
         if positions.is_empty() {
             return nothing;
@@ -88,11 +113,11 @@ impl ReplicaManager {
         let inner = Arc::downgrade(&self.inner);
         let manager = self.clone();
         let measure = move || {
-            let (lag, missing) = manager.measure_positions(&positions);
+            let (lag, missing) = manager.measure_positions(&positions, FILE_LOOKUPS / parts.max(1));
             drop((manager, positions));
             // Ignore a failed send, which means that the caller has stopped waiting.
             let _ = sender.send(lag);
-            let deadline = Instant::now() + LATE_LOOKUPS;
+            let deadline = Instant::now() + LATE_LOOKUPS / parts.max(1);
             for unread in missing {
                 match inner.upgrade() {
                     Some(inner) if Instant::now() < deadline => ReplicaManager { inner }.scan_from_disk(unread),
@@ -109,13 +134,14 @@ impl ReplicaManager {
     fn measure_positions(
         &self,
         positions: &[Option<(Arc<Partition>, Offset)>],
+        time_limit: Duration,
     ) -> (Vec<Option<ConsumerLag>>, Vec<Unread>) {
         let core = &self.inner.core;
         let now = core.now();
         let wall = core.wall_time();
         let scans = &self.inner.lag_scans;
         scans.forget_old(now);
-        let deadline = Instant::now() + FILE_LOOKUPS;
+        let deadline = Instant::now() + time_limit;
         let mut missing = Vec::new();
         let mut estimated = Vec::new();
         let mut look = |partition: &Partition, offset: Offset| {

@@ -7,58 +7,47 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 use tonic::Status;
 
 use super::{ConsumerLag, Position};
-use crate::partition::core::Core;
+use crate::manager::Replicas;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
-/// How long a leader may take to respond. A short timeout is acceptable, because the next metrics scrape retries.
-const TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a leader may take to respond, including a new connection's handshakes.
+const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Asks a leader for the consumer lag at these positions. Each call uses a new connection, because calls are
-/// infrequent.
+/// Asks a leader for the consumer lag at these positions. Returns `None` if the request fails.
 pub(super) async fn ask(
-    core: &Core,
+    replicas: &Replicas,
     leader: BrokerId,
     address: &LeaderAddress,
     positions: &[Position],
-) -> Vec<Option<ConsumerLag>> {
-    let nothing = vec![None; positions.len()];
-    match tokio::time::timeout(TIMEOUT, request(core, address, positions)).await {
-        Ok(Ok(unread)) if unread.len() == positions.len() => unread,
-        Ok(Ok(unread)) => {
-            tracing::debug!(%leader, "the leader reported consumer lag for {} of {} positions", unread.len(), positions.len());
-            nothing
-        }
-        Ok(Err(status)) => {
-            tracing::debug!(%leader, "cannot get consumer lag from the leader: {status}");
-            nothing
-        }
-        Err(_) => nothing,
-    }
+    parts: u32,
+) -> Option<Vec<Option<ConsumerLag>>> {
+    let request = async {
+        let address = raftsman_net::join_host_port(&address.host, address.port);
+        let channel = replicas.lag_channels.get(leader, address, &replicas.core.config.inter_broker_security);
+        let channel = channel.map_err(|error| Status::unavailable(raftsman_net::root_cause(&error)))?;
+        let reply = ReplicationClient::new(channel).unread(request_to_pb(positions, parts)).await?;
+        Ok::<_, Status>(Vec::from_iter(reply.into_inner().unread.iter().map(lag_from_pb)))
+    };
+    let cause = match tokio::time::timeout(TIMEOUT, request).await {
+        Ok(Ok(unread)) if unread.len() == positions.len() && unread.iter().any(Option::is_some) => return Some(unread),
+        // The address may have led to another node.
+        Ok(Ok(_)) => "it does not have the partitions".to_owned(),
+        Ok(Err(status)) => status.to_string(),
+        // The connection is kept, because it fails by itself if the leader is silent.
+        Err(_) => return None,
+    };
+    tracing::debug!(%leader, "cannot get consumer lag from the leader: {cause}");
+    replicas.lag_channels.close(leader);
+    None
 }
 
-async fn request(
-    core: &Core,
-    address: &LeaderAddress,
-    positions: &[Position],
-) -> Result<Vec<Option<ConsumerLag>>, Status> {
-    let host_port = raftsman_net::join_host_port(&address.host, address.port);
-    let failed = |error: tonic::transport::Error| Status::unavailable(raftsman_net::root_cause(&error));
-    let channel = raftsman_net::endpoint(&host_port)
-        .map_err(failed)?
-        .connect_with_connector(raftsman_net::connector(2 * TIMEOUT, core.config.inter_broker_security.clone()))
-        .await
-        .map_err(failed)?;
-    let reply = ReplicationClient::new(channel).unread(request_to_pb(positions)).await?;
-    Ok(reply.into_inner().unread.iter().map(lag_from_pb).collect())
-}
-
-fn request_to_pb(positions: &[Position]) -> pb::UnreadRequest {
+fn request_to_pb(positions: &[Position], parts: u32) -> pb::UnreadRequest {
     let position = |(at, offset): &Position| pb::Position {
         topic_id: id_bytes(at.topic_id.0),
         partition: at.partition,
         offset: *offset,
     };
-    pb::UnreadRequest { positions: positions.iter().map(position).collect() }
+    pb::UnreadRequest { positions: positions.iter().map(position).collect(), parts }
 }
 
 /// # Errors

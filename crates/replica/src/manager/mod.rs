@@ -27,8 +27,10 @@ use tokio::time::Instant;
 use crate::bookkeeping::absent::{AbsentReplicas, CorruptReplica};
 use crate::bookkeeping::awaited::AwaitedReplicas;
 use crate::bookkeeping::lag_scans::LagScans;
+use crate::bookkeeping::leader_channels::LeaderChannels;
 use crate::bookkeeping::leaderless::LeaderlessLogs;
 use crate::bookkeeping::shared::SharedPartitions;
+use crate::bookkeeping::watched_peers::WatchedPeers;
 use crate::disk::log_memory::LogMemory;
 use crate::integrity::io::RepairIo;
 use crate::moves::Moves;
@@ -75,8 +77,11 @@ pub(crate) struct Replicas {
     pub pending_replicas: Mutex<BTreeSet<TopicIdPartition>>,
     /// The replication streams to leaders, keyed by leader and fetcher index.
     pub streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
+    /// Locked before `streams`.
+    pub peers: Mutex<WatchedPeers>,
     pub memory: LogMemory,
     pub lag_scans: LagScans,
+    pub lag_channels: LeaderChannels,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
     /// A checkpoint holds this mutex while it lists the replicas and writes the files. An undelete also holds the

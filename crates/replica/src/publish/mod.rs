@@ -20,6 +20,7 @@ use raftsman_replication::{LeadershipView, ReplicaView};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
 
 use crate::ReplicaManager;
+use crate::bookkeeping::watched_peers::unrelated;
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_UNCONFIRMED};
 use crate::manager::PublishState;
@@ -73,8 +74,13 @@ impl ReplicaManager {
         self.inner.core.set_image(image);
         publishing.shared.update(delta, me);
         self.report_isr_changes(delta, &before, image);
-        if !delta.brokers.is_empty() {
-            self.update_streams(image);
+        let changes_peers = !delta.brokers.is_empty()
+            || delta
+                .partitions
+                .iter()
+                .any(|it| it.before.as_ref().map(|it| &it.replicas) != it.after.as_ref().map(|it| &it.replicas));
+        if changes_peers {
+            self.set_unrelated_peers(unrelated(image, me, |peer| publishing.shared.with(peer).next().is_some()));
         }
         self.delete_with_topics(delta, image);
         let mut affected: BTreeSet<TopicIdPartition> = delta.partitions.iter().map(|change| change.at).collect();
@@ -98,6 +104,9 @@ impl ReplicaManager {
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
         self.apply_states(&new, image);
+        if changes_peers {
+            self.close_unwatched_streams();
+        }
         delta.deleted_topics.iter().for_each(|topic_id| self.compare_kept(Some(*topic_id), image));
         self.inner.awaited.update(delta, me);
     }
@@ -121,20 +130,6 @@ impl ReplicaManager {
         self.end_registration();
         if let Some(image) = publishing.held_back.take() {
             self.apply_if_current(&mut publishing, None, &image);
-        }
-    }
-
-    /// Opens a stream to each unfenced broker, and updates the addresses and broker epochs of all streams.
-    fn update_streams(&self, image: &MetadataImage) {
-        let core = &self.inner.core;
-        for peer in image.brokers.keys().filter(|id| **id != core.me() && image.is_active(**id)) {
-            self.inner.numbered_stream(*peer, 0);
-        }
-        for stream in self.inner.streams.lock().values() {
-            if let Some(address) = LeaderAddress::of(image, stream.leader) {
-                stream.set_address(address);
-            }
-            stream.watch(core.watched_epoch(stream.leader));
         }
     }
 

@@ -53,7 +53,7 @@ impl ReplicaManager {
             // Replace all replication streams instead of adding or removing some. Otherwise a partition could be moved
             // from a newer stream to an older one, and its leader would reject that subscription.
             self.inner.stop_streams();
-            self.update_streams(image);
+            self.update_streams();
             affected.extend(self.assigned(image));
         }
         // Apply the settings to replicas whose partition is new in this image. These were opened at startup, before any

@@ -84,6 +84,8 @@ impl ReplicaManager {
                 streams: Mutex::default(),
                 memory,
                 lag_scans: LagScans::default(),
+                lag_channels: Default::default(),
+                peers: Mutex::default(),
                 publishing: Mutex::default(),
                 checkpointing: Mutex::default(),
                 awaited: AwaitedReplicas::default(),

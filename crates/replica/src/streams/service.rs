@@ -75,7 +75,8 @@ impl Replication for ReplicationService {
     }
 
     async fn unread(&self, request: Request<pb::UnreadRequest>) -> Result<Response<pb::UnreadReply>, Status> {
-        let unread = self.manager.local_consumer_lag(positions_from_pb(request.get_ref())?).await;
+        let unread =
+            self.manager.local_consumer_lag(positions_from_pb(request.get_ref())?, request.get_ref().parts).await;
         Ok(Response::new(reply_to_pb(&unread)))
     }
 }

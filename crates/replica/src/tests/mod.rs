@@ -33,3 +33,4 @@ mod throttled;
 mod tiering;
 mod transactions;
 mod unreadable;
+mod watched_peers;

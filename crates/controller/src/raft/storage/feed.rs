@@ -1,9 +1,10 @@
 use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_metadata::MetadataImage;
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 
 /// The size limit for the recent entries that are kept for lagging watchers, such as brokers that replicate the
 /// metadata. A watcher that is further behind gets a snapshot.
@@ -26,6 +27,15 @@ struct FeedState {
     tail_bytes: usize,
     /// The total size of the entries applied since the last snapshot was requested.
     log_bytes: u64,
+    snapshot: Weak<SharedSnapshot>,
+}
+
+/// An image for all watchers that need one at about the same time.
+#[derive(Debug)]
+pub(crate) struct SharedSnapshot {
+    pub image: MetadataImage,
+    /// The first watcher encodes them.
+    pub parts: OnceCell<Vec<Bytes>>,
 }
 
 /// The result of [`MetadataFeed::read_from`]: what a watcher needs next to catch up with the metadata.
@@ -35,7 +45,7 @@ pub(crate) enum FeedRead {
     /// The next batches that the watcher lacks, oldest first.
     Batches(Vec<Bytes>),
     /// The whole image, sent if the batches that follow the watcher's version are no longer kept.
-    Snapshot(Box<MetadataImage>),
+    Snapshot(Arc<SharedSnapshot>),
 }
 
 impl Default for MetadataFeed {
@@ -93,13 +103,21 @@ impl MetadataFeed {
 
     /// Returns the batches or the snapshot that a watcher at `version` needs next.
     pub fn read_from(&self, version: u64, max_batches: usize) -> FeedRead {
-        let state = self.state.lock();
+        let mut state = self.state.lock();
         let Some(behind) = state.image.version.checked_sub(version).filter(|behind| *behind > 0) else {
             return FeedRead::UpToDate;
         };
         match usize::try_from(behind).ok().and_then(|behind| state.tail.len().checked_sub(behind)) {
             Some(skip) => FeedRead::Batches(state.tail.iter().skip(skip).take(max_batches).cloned().collect()),
-            None => FeedRead::Snapshot(Box::new(state.image.clone())),
+            None => {
+                // An earlier snapshot serves as well, while the batches after it are kept.
+                let is_recent =
+                    |it: &Arc<SharedSnapshot>| it.image.version + state.tail.len() as u64 >= state.image.version;
+                let new = || Arc::new(SharedSnapshot { image: state.image.clone(), parts: OnceCell::new() });
+                let snapshot = state.snapshot.upgrade().filter(is_recent).unwrap_or_else(new);
+                state.snapshot = Arc::downgrade(&snapshot);
+                FeedRead::Snapshot(snapshot)
+            }
         }
     }
 }
@@ -133,11 +151,26 @@ mod tests {
         assert!(matches!(feed.read_from(9, 10), FeedRead::UpToDate), "a watcher may be ahead of this controller");
         feed.advance(image(3), vec![batch(2)]);
         assert!(
-            matches!(feed.read_from(0, 10), FeedRead::Snapshot(i) if i.version == 3),
+            matches!(feed.read_from(0, 10), FeedRead::Snapshot(i) if i.image.version == 3),
             "the first batch was dropped"
         );
         assert_eq!(versions(feed.read_from(1, 10)), [1, 2]);
         feed.replace(image(7));
-        assert!(matches!(feed.read_from(3, 10), FeedRead::Snapshot(i) if i.version == 7));
+        assert!(matches!(feed.read_from(3, 10), FeedRead::Snapshot(i) if i.image.version == 7));
+    }
+
+    #[test]
+    fn watchers_share_a_snapshot_while_the_batches_after_it_are_kept() {
+        let feed = MetadataFeed::default();
+        let snapshot = || match feed.read_from(0, 10) {
+            FeedRead::Snapshot(snapshot) => snapshot,
+            other => panic!("{other:?}"),
+        };
+        feed.replace(image(7));
+        let first = snapshot();
+        feed.advance(image(9), vec![batch(7), batch(8)]);
+        assert!(Arc::ptr_eq(&first, &snapshot()));
+        feed.advance(image(10), vec![batch(9)]);
+        assert_eq!(snapshot().image.version, 10);
     }
 }

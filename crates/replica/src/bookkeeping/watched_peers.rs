@@ -1,0 +1,44 @@
+//! Decides which brokers keep streams to each other, so that they notice a broken link before an election depends on it.
+//!
+//! The rule is symmetric, because a starting broker waits for its peers to connect.
+
+use std::collections::BTreeSet;
+
+use raftsman_metadata::{MetadataImage, features};
+use raftsman_types::BrokerId;
+
+/// Each broker watches this many unfenced brokers on either side of it, in a ring ordered by ID. An unreachable broker
+/// is therefore noticed before it has partitions, and any group of brokers watches some of the others.
+const NEIGHBORS: usize = 3;
+/// The coordinators of these topics exchange requests with the leaders of all partitions.
+const HUB_TOPICS: [&str; 2] = ["__transaction_state", "__share_group_state"];
+
+#[derive(Default)]
+pub(crate) struct WatchedPeers {
+    pub unrelated: BTreeSet<BrokerId>,
+    /// Whether the active controller takes any missing stream for a fault, as in release 0.4.0.
+    pub watches_all: bool,
+}
+
+impl WatchedPeers {
+    /// The unfenced brokers to which this broker needs no stream.
+    pub fn unwatched(&self) -> &BTreeSet<BrokerId> {
+        static NONE: BTreeSet<BrokerId> = BTreeSet::new();
+        if self.watches_all { &NONE } else { &self.unrelated }
+    }
+}
+
+/// Returns the unfenced brokers that `me` has nothing to do with.
+pub(crate) fn unrelated(
+    image: &MetadataImage,
+    me: BrokerId,
+    shares_partition: impl Fn(BrokerId) -> bool,
+) -> BTreeSet<BrokerId> {
+    let topics = HUB_TOPICS.iter().filter_map(|name| image.topic_by_name(name));
+    let hubs = BTreeSet::from_iter(topics.flat_map(|topic| topic.partitions.values()).flat_map(|it| &it.replicas));
+    let ring = image.brokers.range(me..).chain(image.brokers.range(..me));
+    let others = Vec::from_iter(ring.filter(|(id, _)| **id != me && image.is_active(**id)));
+    let distant = others.iter().take(others.len().saturating_sub(NEIGHBORS)).skip(NEIGHBORS);
+    let is_related = |id: BrokerId| hubs.contains(&me) || hubs.contains(&id) || shares_partition(id);
+    distant.filter(|(id, peer)| !is_related(**id) && !features::awaits_all_peers(peer)).map(|(id, _)| **id).collect()
+}
