@@ -12,12 +12,13 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use raftsman_coordinator::runtime::{Budget, Budgets, Demand, Priority};
 use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{BudgetForecast, MetadataImage};
 use raftsman_settings::{Setting, node};
 use raftsman_types::{Caller, ErrorCode, Principal};
 
 use crate::coordinator::RequestContext;
 use pool::PoolState;
+pub use pool::StateKind;
 pub(crate) use pool::follow_usage;
 pub use top_clients::ClientName;
 use top_clients::TopClients;
@@ -36,6 +37,7 @@ pub struct ClientBudgets {
     coordinator_activity: [Mutex<Activity>; Budget::ALL.len()],
     partition_activity: Mutex<Activity>,
     pool: Mutex<PoolState>,
+    pub(crate) forecasts: Mutex<Vec<BudgetForecast>>,
 }
 
 #[derive(Debug, Default)]
@@ -78,6 +80,10 @@ pub struct BudgetStatus {
     pub is_exceeded: bool,
     /// The client that has recently added the most, if that is a significant part of the usage.
     pub client: Option<ClientName>,
+    /// Another kind of state that takes more of the same memory.
+    pub filled_by: Option<StateKind>,
+    /// The worst effect that the failure of one other broker would have, if any.
+    pub forecast: Option<BudgetForecast>,
 }
 
 impl ClientBudgets {
@@ -100,6 +106,7 @@ impl ClientBudgets {
                     client_id = ?client.client_id,
                     address = client.address,
                     rejections = activity.rejections,
+                    filled_by = self.filled_by(demand.budget).map(|kind| kind.name),
                     "rejected a request that does not fit {setting}={limit}: `raftsman health` shows who fills it"
                 );
             }
@@ -159,6 +166,8 @@ impl ClientBudgets {
                 rejections: activity.rejections,
                 is_exceeded: is_recent(activity.rejected_at),
                 client: activity.clients.top(used.min(limit)).cloned(),
+                filled_by: None,
+                forecast: None,
             }
         };
         let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
@@ -168,7 +177,9 @@ impl ClientBudgets {
         let mut all = vec![BudgetStatus { is_exceeded: self.producers.may_miss_retries(), ..producers }];
         for (budget, activity) in Budget::ALL.into_iter().zip(&self.coordinator_activity) {
             let (used, limit) = (self.coordinators.used(budget), self.coordinators.limit(budget));
-            all.push(status(name_and_setting(budget), used, limit, activity));
+            let forecast = self.forecasts.lock().iter().find(|it| it.budget == budget as usize).copied();
+            let filled_by = self.filled_by(budget);
+            all.push(BudgetStatus { filled_by, forecast, ..status(name_and_setting(budget), used, limit, activity) });
         }
         all
     }

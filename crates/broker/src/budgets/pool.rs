@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_coordinator::runtime::Budget;
-use raftsman_metadata::{MetadataImage, NodeLimits};
+use raftsman_metadata::{BudgetUsage, COORDINATOR_BUDGETS, CoordinatorMemory, MetadataImage, NodeLimits};
 use raftsman_net::NetworkThreads;
 use raftsman_settings::{Setting, node};
 
@@ -16,6 +16,7 @@ use crate::api::BrokerState;
 use crate::config::MemoryBudgets;
 
 const INTERVAL: Duration = Duration::from_secs(1);
+const PARTITIONS: StateKind = StateKind { name: "partitions", description: "partitions" };
 
 #[derive(Debug, Default)]
 pub(super) struct PoolState {
@@ -23,9 +24,55 @@ pub(super) struct PoolState {
     partition_bytes: usize,
     /// The budget that the controller was last given.
     reported_partition_budget: usize,
+    /// Whether the partition budget is a part of the pool, instead of a fixed size.
+    has_partitions: bool,
+}
+
+/// A kind of state in the pool.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StateKind {
+    /// The `budget` label of the metrics.
+    pub name: &'static str,
+    pub description: &'static str,
 }
 
 impl ClientBudgets {
+    /// The kind of state that leaves a pooled budget so little room, unless the budget itself is the largest.
+    pub(crate) fn filled_by(&self, budget: Budget) -> Option<StateKind> {
+        Some(self.largest_kind())
+            .filter(|kind| self.coordinators.is_pooled(budget) && kind.name != name_and_setting(budget).0)
+    }
+
+    /// Like [`filled_by`](Self::filled_by), for the partition budget.
+    pub(crate) fn partitions_filled_by(&self) -> Option<StateKind> {
+        Some(self.largest_kind()).filter(|kind| self.pool.lock().has_partitions && *kind != PARTITIONS)
+    }
+
+    fn largest_kind(&self) -> StateKind {
+        let mut largest = (self.pool.lock().partition_bytes, PARTITIONS);
+        for (budget, (description, _)) in Budget::ALL.into_iter().zip(COORDINATOR_BUDGETS) {
+            let used = self.coordinators.used(budget);
+            if used > largest.0 {
+                largest = (used, StateKind { name: name_and_setting(budget).0, description });
+            }
+        }
+        largest.1
+    }
+
+    /// The report for the controller, without the shards.
+    pub(crate) fn coordinator_memory(&self) -> CoordinatorMemory {
+        let budgets = Budget::ALL.map(|budget| {
+            let limit = self.coordinators.limit(budget);
+            let guaranteed = if self.coordinators.is_pooled(budget) { self.coordinators.floor() } else { limit };
+            BudgetUsage {
+                used: self.coordinators.used(budget) as u64,
+                limit: limit as u64,
+                guaranteed: guaranteed as u64,
+            }
+        });
+        CoordinatorMemory { budgets, shards: Vec::new(), limits_partitions: self.pool.lock().has_partitions }
+    }
+
     /// Sets the limits from the dynamic settings, else from `server.properties`, else from the memory limit.
     pub(crate) fn configure(&self, config: &BrokerConfig, image: &MetadataImage) {
         let given = |setting: Setting<i64>| {
@@ -34,6 +81,7 @@ impl ClientBudgets {
         };
         let mut pool = self.pool.lock();
         pool.partition_bytes = image.partition_bytes(config.node_id) as usize;
+        pool.has_partitions = given(node::PARTITIONS_MAX_BYTES).is_none();
         self.producers.memory.set_limit(given(node::PRODUCER_IDS_MAX_BYTES).unwrap_or(config.memory.client_state()));
         for budget in Budget::ALL {
             self.coordinators.set_limit(budget, given(name_and_setting(budget).1));
@@ -71,7 +119,7 @@ impl ClientBudgets {
         }
         let floor = self.coordinators.floor();
         let taken = self.producer_claim(config) + self.coordinators.claimed();
-        let left = config.memory.state_pool().saturating_sub(taken).max(floor);
+        let left = self.coordinators.share_of(config.memory.state_pool().saturating_sub(taken));
         let mut pool = self.pool.lock();
         // Each change becomes a metadata record, so small ones are not reported.
         if left.abs_diff(pool.reported_partition_budget) >= floor / 2 {
@@ -136,9 +184,9 @@ mod tests {
 
     #[test]
     fn each_budget_gets_what_the_others_leave_and_the_buffers_shrink() {
-        assert_eq!(limits(&[], 0, 0), [98, 98, 48, 32]);
-        assert_eq!(limits(&[], 80, 0), [20, 20, 36, 24]);
-        assert_eq!(limits(&[], 0, 80), [98, 20, 36, 24]);
+        assert_eq!(limits(&[], 0, 0), [95, 95, 48, 32]);
+        assert_eq!(limits(&[], 80, 0), [19, 19, 36, 24]);
+        assert_eq!(limits(&[], 0, 80), [95, 19, 36, 24]);
         assert_eq!(limits(&[], 300, 0), [1, 1, 16, 8]);
     }
 
@@ -163,13 +211,26 @@ mod tests {
         let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&config.budgets.producers.memory));
         producers.set(200 * MIB);
         config.budgets.configure(&config, &MetadataImage::default());
-        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 98);
-        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 98);
+        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 95);
+        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 95);
     }
 
     #[test]
     fn a_given_size_is_fixed() {
         let given = [("partitions.max.bytes", "1"), ("groups.max.bytes", "0"), ("queued.max.request.bytes", "1")];
         assert_eq!(limits(&given, 100, 0), [77, 0, 48, 21]);
+    }
+
+    #[test]
+    fn only_a_pooled_budget_blames_the_largest_other_state() {
+        let mut config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
+        config.raw.insert("offsets.max.bytes".into(), "1".into());
+        let budgets = &config.budgets;
+        budgets.configure(&config, &MetadataImage::default());
+        let mut ids = budgets.coordinators.charge(Budget::TransactionalIds);
+        ids.set(90 * MIB);
+        let blamed = Some(StateKind { name: "transactional_ids", description: "transactional IDs" });
+        assert_eq!(Budget::ALL.map(|budget| budgets.filled_by(budget)), [None, blamed, None]);
+        assert_eq!(budgets.partitions_filled_by(), blamed);
     }
 }

@@ -2,13 +2,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerCondition, Generations, LogReport, MetadataImage};
+use raftsman_metadata::{BrokerCondition, BudgetForecast, CoordinatorMemory, Generations, LogReport, MetadataImage};
 use raftsman_net::Timer;
 use raftsman_net::overload::extend;
 use raftsman_net::tick::next_tick;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
-use raftsman_rpc::{generations_to_pb, id_bytes};
+use raftsman_rpc::{RepeatedPeers, generations_to_pb, id_bytes};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinError;
@@ -25,6 +25,8 @@ const MAX_PENDING: usize = 64;
 /// The shortened heartbeat interval after a metadata change and during a controlled shutdown. It speeds up controlled
 /// shutdowns, which wait for the other brokers to report the new metadata version.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
+/// How often a heartbeat reports the memory of the coordinators.
+const MEMORY_INTERVAL: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_millis(50);
 /// The backoff after an error that is unlikely to clear soon.
 const SLOW_RETRY: Duration = Duration::from_millis(500);
@@ -43,6 +45,13 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn take_longest_flush(&self) -> Option<Duration>;
     /// The state of this broker's disks, and of its links to other brokers.
     fn condition(&self) -> BrokerCondition;
+    fn coordinator_memory(&self) -> CoordinatorMemory {
+        CoordinatorMemory::default()
+    }
+    /// Called with the budget forecasts of each heartbeat response.
+    fn on_forecasts(&self, _forecasts: Vec<BudgetForecast>) {}
+    /// Called with whether the active controller expects this broker to connect to all others, as in release 0.4.0.
+    fn watch_all_peers(&self, _is_expected: bool) {}
     /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
     /// report them, before it may be unfenced.
     fn has_missing(&self) -> bool;
@@ -236,7 +245,13 @@ impl Session {
             Err(error) => return StreamEnd::Broken(error),
         };
         let (heartbeats, outgoing) = mpsc::channel(MAX_PENDING);
-        let mut stream = Heartbeats { heartbeats, pending: VecDeque::new() };
+        let mut stream = Heartbeats {
+            heartbeats,
+            pending: VecDeque::new(),
+            peers: RepeatedPeers::default(),
+            accepts_peer_exceptions: false,
+            memory_due: Instant::now(),
+        };
         self.observer.resend_log_reports();
         if let Err(end) = self.send_heartbeat(&mut stream, address, self.unconfirmed_pause) {
             return end;
@@ -342,6 +357,9 @@ impl Session {
         }
         self.client.controllers().on_response(address);
         self.client.controllers().record_committed_version(reply.metadata_version);
+        stream.accepts_peer_exceptions = reply.accepts_peer_exceptions;
+        self.observer.watch_all_peers(!reply.accepts_peer_exceptions);
+        self.observer.on_forecasts(reply.forecasts.iter().map(Into::into).collect());
         let response = HeartbeatOutcome {
             fenced: reply.fenced,
             metadata_version: reply.metadata_version,
@@ -368,18 +386,25 @@ impl Session {
         address: &str,
         scheduling_delay: Option<Duration>,
     ) -> Result<(), StreamEnd> {
-        let heartbeat = self.heartbeat(scheduling_delay);
+        let heartbeat = self.heartbeat(stream, scheduling_delay);
         if self.observer.has_missing() {
             return Err(StreamEnd::ReplicasMissing);
         }
         stream.send(heartbeat, address).map_err(StreamEnd::Broken)
     }
 
-    fn heartbeat(&self, scheduling_delay: Option<Duration>) -> BrokerHeartbeat {
+    fn heartbeat(&self, stream: &mut Heartbeats, scheduling_delay: Option<Duration>) -> BrokerHeartbeat {
         let reported_ms =
             |delay: Option<Duration>| delay.map(|delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX));
         let image: Arc<MetadataImage> = self.cache.load();
         let offline: BTreeSet<DirectoryId> = self.broker_status.offline_directories();
+        let mut condition = self.observer.condition();
+        if Instant::now() >= stream.memory_due {
+            stream.memory_due = Instant::now() + MEMORY_INTERVAL;
+            condition.memory = Some(Arc::new(self.observer.coordinator_memory()));
+        }
+        let mut condition = (&condition).into();
+        stream.peers.omit(&mut condition, stream.accepts_peer_exceptions);
         BrokerHeartbeat {
             sender: Some(self.client.sender()),
             metadata_version: image.version,
@@ -390,7 +415,7 @@ impl Session {
             logs: self.observer.take_log_reports().iter().map(Into::into).collect(),
             flush_time_ms: reported_ms(self.observer.take_longest_flush()),
             scheduling_delay_ms: reported_ms(scheduling_delay),
-            condition: Some((&self.observer.condition()).into()),
+            condition: Some(condition),
         }
     }
 }
@@ -400,6 +425,9 @@ struct Heartbeats {
     heartbeats: mpsc::Sender<BrokerHeartbeat>,
     /// The send times of heartbeats without a response.
     pending: VecDeque<Instant>,
+    peers: RepeatedPeers,
+    accepts_peer_exceptions: bool,
+    memory_due: Instant,
 }
 
 impl Heartbeats {

@@ -40,7 +40,7 @@ use raftsman_coordinator::transactions::Transactions;
 use coordinator_log::CoordinatorLog;
 pub use loader::is_readable;
 pub use markers::MarkerWriter;
-pub use overview::CommittedOffset;
+pub(crate) use overview::shard_bytes;
 pub use raftsman_coordinator::CoordinatorMetrics;
 pub use request_context::RequestContext;
 pub(crate) use runtime::leader_of;

@@ -1,21 +1,20 @@
 use std::collections::BTreeMap;
 
 use raftsman_coordinator::CoordinatorMetrics;
-use raftsman_coordinator::groups::{Reply, Request};
+use raftsman_coordinator::groups::{Reply, Request, StoredGroup};
+use raftsman_metadata::ShardBytes;
 use raftsman_protocol::Str;
-use raftsman_types::{Offset, TopicId};
+use raftsman_types::TopicIdPartition;
 
-use super::{CoordinatorService, RequestContext};
+use super::{CoordinatorService, RequestContext, ShareStateService, TransactionService};
 
-/// An offset that a group has committed.
-#[derive(Debug, Clone)]
-pub struct CommittedOffset {
-    pub group: Str,
-    pub topic: Str,
-    /// The topic's ID, or zero if the offset was committed without one.
-    pub topic_id: TopicId,
-    pub partition: i32,
-    pub offset: Offset,
+/// The memory of all shards of a broker that have any state.
+pub(crate) fn shard_bytes(
+    groups: &CoordinatorService,
+    transactions: &TransactionService,
+    share_states: &ShareStateService,
+) -> Vec<(TopicIdPartition, ShardBytes)> {
+    [groups.runtime.shard_bytes(), transactions.runtime.shard_bytes(), share_states.runtime.shard_bytes()].concat()
 }
 
 impl CoordinatorService {
@@ -23,24 +22,18 @@ impl CoordinatorService {
         &self.runtime.metrics
     }
 
-    /// Returns the committed offsets of all groups that this broker coordinates. Does not wait: groups in
-    /// `__consumer_offsets` partitions that are still loading are left out.
-    pub fn committed_offsets(&self) -> Vec<CommittedOffset> {
-        let mut committed = Vec::new();
+    /// Visits the groups that this broker coordinates, except those that are still loading.
+    pub(crate) fn visit_groups(&self, mut visit: impl FnMut(&Str, &StoredGroup)) {
         for driver in self.runtime.drivers() {
             driver.inspect(|_, state| {
-                for (group, stored) in state.into_iter().flat_map(|state| state.groups()) {
-                    committed.extend(stored.offsets().map(|(topic, partition, value)| CommittedOffset {
-                        group: group.clone(),
-                        topic: topic.clone(),
-                        topic_id: TopicId(value.topic_id),
-                        partition,
-                        offset: value.offset,
-                    }));
-                }
+                state.into_iter().flat_map(|state| state.groups()).for_each(|(name, group)| visit(name, group))
             });
         }
-        committed
+    }
+
+    /// Returns `None` unless this broker coordinates the group and has loaded it.
+    pub(crate) fn inspect_group<T>(&self, name: &str, look: impl FnOnce(&StoredGroup) -> T) -> Option<T> {
+        self.runtime.driver_of(name).ok()?.inspect(|_, state| state?.group(name).map(look))
     }
 
     /// Returns the number of groups that this broker coordinates, by type and state. Waits until pending group changes

@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,10 +7,10 @@ use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
-use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta};
+use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta, ShardBytes};
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, TransactionMarker};
-use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, Uuid};
 use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::time::Instant;
 
@@ -277,6 +277,12 @@ impl<M: Machine> Runtime<M> {
         Arc::clone(&self.image.read())
     }
 
+    /// The memory of the shards that have any state.
+    pub fn shard_bytes(&self) -> Vec<(TopicIdPartition, ShardBytes)> {
+        let all = self.drivers().into_iter().map(|driver| (driver.at, driver.stored_bytes()));
+        all.filter(|(_, bytes)| *bytes != ShardBytes::default()).collect()
+    }
+
     pub fn drivers(&self) -> Vec<Arc<ShardDriver<M>>> {
         self.drivers.read().values().cloned().collect()
     }
@@ -299,6 +305,15 @@ impl<M: Machine> Runtime<M> {
             self.shell.load(self, driver);
         }
     }
+}
+
+/// Returns those of `topics` that were deleted, or recreated with another ID, while the shard was not loaded.
+pub(super) fn gone_topics(topics: BTreeSet<(Str, Uuid)>, image: &MetadataImage) -> Vec<DeletedTopic> {
+    let is_gone = |(name, id): &(Str, Uuid)| match image.topic_by_name(name) {
+        Some(topic) => !id.is_zero() && topic.id != TopicId(*id),
+        None => true,
+    };
+    topics.into_iter().filter(is_gone).map(|(name, id)| DeletedTopic { name, id }).collect()
 }
 
 /// Returns the coordinator for `name`, such as a group ID: the leader of the `M::TOPIC` partition that `name` hashes

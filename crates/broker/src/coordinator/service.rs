@@ -157,7 +157,8 @@ impl CoordinatorService {
             Ok(response) => response,
             Err(receiver) => self.runtime.await_response(self.timeout(request), receiver).await,
         };
-        response.unwrap_or_else(|error| request.rejection(request_context.version, error))
+        let filled_by = |budget| self.runtime.budgets.filled_by(budget).map(|kind| kind.description);
+        response.unwrap_or_else(|error| request.explained_rejection(request_context.version, error, &filled_by))
     }
 
     /// Passes a request to its shard. Returns the response, or a receiver if the response is deferred.

@@ -1,23 +1,22 @@
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use raftsman_coordinator::runtime::{
-    DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
+    Budget, DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
 };
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, ShardBytes};
 use raftsman_net::panics::contain;
-use raftsman_protocol::Str;
-use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicIdPartition};
 use tokio::sync::oneshot;
 
 use super::RequestContext;
 use super::batches::{self, Unwritable};
 use super::incident_log::Line;
-use super::runtime::Runtime;
+use super::runtime::{Runtime, gone_topics};
 use super::verification::{Verification, Verifications};
 use raftsman_replica::{AppendError, TransactionMarker};
 
@@ -35,6 +34,7 @@ pub(super) struct ShardDriver<M: Machine> {
     pub at: TopicIdPartition,
     pub leader_epoch: LeaderEpoch,
     runtime: Arc<Runtime<M>>,
+    last_bytes: Mutex<ShardBytes>,
     inner: Mutex<Inner<M>>,
 }
 
@@ -87,7 +87,7 @@ impl<M: Machine> ShardDriver<M> {
             is_committing: false,
             incarnation: 0,
         };
-        Arc::new(ShardDriver { at, leader_epoch, runtime, inner: Mutex::new(inner) })
+        Arc::new(ShardDriver { at, last_bytes: Mutex::default(), leader_epoch, runtime, inner: Mutex::new(inner) })
     }
 
     /// Starts a [`Verification`] for a transactional offset commit. Call this first, then ask the transaction
@@ -241,6 +241,14 @@ impl<M: Machine> ShardDriver<M> {
             Phase::Active(shard) => look(inner.incarnation, Some(shard.state())),
             Phase::Loading | Phase::Retired => look(inner.incarnation, None),
         }
+    }
+
+    /// Returns the previous result while the shard is busy, because heartbeats must not wait for a disk.
+    pub fn stored_bytes(&self) -> ShardBytes {
+        if let Some(Inner { phase: Phase::Active(shard), .. }) = self.inner.try_lock().as_deref() {
+            *self.last_bytes.lock() = Budget::ALL.map(|budget| shard.bytes(budget) as u64);
+        }
+        *self.last_bytes.lock()
     }
 
     pub fn is_loading(&self) -> bool {
@@ -481,13 +489,4 @@ impl<M: Machine> Inner<M> {
             Phase::Loading | Phase::Retired => None,
         }
     }
-}
-
-/// Returns those of `topics` that were deleted, or recreated with another ID, while the shard was not loaded.
-fn gone_topics(topics: BTreeSet<(Str, Uuid)>, image: &MetadataImage) -> Vec<DeletedTopic> {
-    let is_gone = |(name, id): &(Str, Uuid)| match image.topic_by_name(name) {
-        Some(topic) => !id.is_zero() && topic.id != TopicId(*id),
-        None => true,
-    };
-    topics.into_iter().filter(is_gone).map(|(name, id)| DeletedTopic { name, id }).collect()
 }

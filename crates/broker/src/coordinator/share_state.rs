@@ -25,7 +25,7 @@ const MAX_INITIALIZING: usize = 256;
 /// This broker's share coordinator. It also routes requests to other brokers' share coordinators. Cheap to clone.
 #[derive(Clone)]
 pub struct ShareStateService {
-    runtime: Arc<Runtime<ShareState>>,
+    pub(super) runtime: Arc<Runtime<ShareState>>,
     own_id: BrokerId,
     peers: Peers,
     /// Held while `__share_group_state` is being created, so that only one creation request is sent.

@@ -34,7 +34,7 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 /// This broker's transaction coordinator. It also routes partition verifications to other brokers. Cheap to clone.
 #[derive(Clone)]
 pub struct TransactionService {
-    runtime: Arc<Runtime<Transactions>>,
+    pub(super) runtime: Arc<Runtime<Transactions>>,
     own_id: BrokerId,
     peers: Peers,
     markers: MarkerWriter,

@@ -6,14 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Generations, LogReport, LogSummary, MetadataImage, NodeLimits, features};
+use raftsman_metadata::{BudgetForecast, Generations, LogReport, LogSummary, MetadataImage, NodeLimits, features};
 use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, TopicIdPartition};
 use rand::Rng;
 
 use super::Actor;
 use super::pipeline::Internal;
 use super::returns::Returns;
-use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, Fitness, ReportedLog, limits_record};
+use crate::decide::{
+    BrokerReference, BrokerReports, ELECTION_TIMEOUTS, Fitness, MemoryReports, ReportedLog, limits_record,
+};
 use crate::heartbeat::Heartbeat;
 
 /// How often the log directory generations of running brokers are written to the metadata log. A generation is a
@@ -38,6 +40,7 @@ pub(super) struct Reports {
 pub(super) struct ReceivedReports {
     pub fitness: Arc<Fitness>,
     pub limits: BTreeMap<BrokerId, NodeLimits>,
+    memory: MemoryReports,
     generations: BTreeMap<BrokerId, Generations>,
     partitions: imbl::OrdMap<TopicIdPartition, LeaderlessPartition>,
 }
@@ -124,9 +127,16 @@ impl<R: Rng> Actor<R> {
         if now >= *self.reports.record_generations_at.get_or_insert(now + GENERATIONS_INTERVAL) {
             self.reports.record_generations_at = None;
             self.reports.received.generations.retain(|id, _| self.applied.brokers.contains_key(id));
+            self.reports.received.memory.0.retain(|id, _| self.applied.is_active(*id));
             self.request_internally(Internal::RecordGenerations);
         }
         self.take_limits(sender.broker, heartbeat.condition.limits);
+        self.reports.received.memory.0.extend(heartbeat.condition.memory.take().map(|memory| (sender.broker, memory)));
+    }
+
+    /// For each of a broker's budgets, the failure of another broker that would fill it most.
+    pub fn budget_forecasts(&self, broker: BrokerId) -> Vec<BudgetForecast> {
+        self.reports.received.memory.worst_cases(&self.applied, broker)
     }
 
     /// Stores the controllers' limits. A node that is also a running broker reports more exact ones in its heartbeats.
@@ -202,6 +212,10 @@ impl BrokerReports for CurrentReports<'_> {
 
     fn limits(&self, node: BrokerId) -> Option<NodeLimits> {
         self.reports.limits.get(&node).copied()
+    }
+
+    fn memory(&self) -> &MemoryReports {
+        &self.reports.memory
     }
 
     fn has_failed(&self, broker: BrokerId) -> bool {

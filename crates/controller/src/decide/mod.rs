@@ -26,8 +26,8 @@ pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::Registered;
 pub use brokers::registration_request::RegisterBroker;
 pub use context::{
-    BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Fitness, Liveness, ReportedLog,
-    RequestError, TokenSettings,
+    BrokerReference, BrokerReports, ClusterSettings, Controllers, DecisionContext, Fitness, Liveness, MemoryReports,
+    ReportedLog, RequestError, TokenSettings,
 };
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;

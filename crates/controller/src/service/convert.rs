@@ -75,7 +75,7 @@ pub(super) fn heartbeat(message: &pb::BrokerHeartbeat) -> Result<Heartbeat> {
         generations: generations_from_pb(&message.generations)?,
         logs: all(&message.logs, LogReport::try_from)?,
         delays: Delays { flush_ms: message.flush_time_ms, scheduling_ms: message.scheduling_delay_ms },
-        condition: message.condition.as_ref().map(Into::into).unwrap_or_default(),
+        condition: message.condition.as_ref().map(TryInto::try_into).transpose()?.unwrap_or_default(),
     })
 }
 

@@ -3,9 +3,10 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use raftsman_metadata::BudgetForecast;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage, NodeLimits};
 use raftsman_net::runtime::boxed;
-use raftsman_rpc::controller::{CheckDeletionReply, CheckDeletionRequest};
+use raftsman_rpc::controller::{BrokerHeartbeatReply, CheckDeletionReply, CheckDeletionRequest};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -20,7 +21,7 @@ use crate::actor::{
     Severity,
 };
 use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
-use crate::heartbeat::{BrokerPosition, HeartbeatReply, ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
+use crate::heartbeat::{BrokerPosition, ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
 /// The response to a request, and the metadata version that it is based on.
@@ -37,7 +38,7 @@ pub(crate) enum Input {
     /// A broker has opened its heartbeat stream. The driver closes the stream by dropping `replies` and `open`.
     StreamOpened {
         stream: StreamId,
-        replies: mpsc::Sender<HeartbeatReply>,
+        replies: mpsc::Sender<BrokerHeartbeatReply>,
         /// Closes the stream when dropped.
         open: oneshot::Sender<()>,
     },
@@ -49,6 +50,13 @@ pub(crate) enum Input {
     CheckDeletion(CheckDeletionRequest, oneshot::Sender<CheckDeletionReply>),
     /// Asks for the metadata versions of the connected brokers.
     BrokerPositions(oneshot::Sender<Vec<BrokerPosition>>),
+}
+
+struct SessionStream {
+    replies: mpsc::Sender<BrokerHeartbeatReply>,
+    _open: oneshot::Sender<()>,
+    /// Every response repeats them until the broker's next report of its memory.
+    forecasts: Vec<BudgetForecast>,
 }
 
 enum TaskResult {
@@ -80,7 +88,7 @@ pub(crate) struct Driver {
     done: mpsc::UnboundedSender<TaskResult>,
     responses: HashMap<RequestId, oneshot::Sender<RequestResult>>,
     next_request: u64,
-    streams: HashMap<StreamId, (mpsc::Sender<HeartbeatReply>, oneshot::Sender<()>)>,
+    streams: HashMap<StreamId, SessionStream>,
     leads_in_term: Option<u64>,
     effects: Vec<Effect>,
 }
@@ -253,15 +261,10 @@ impl Driver {
             }
             Input::StreamOpened { stream, replies, open } => {
                 if self.actor.is_some() {
-                    self.streams.insert(stream, (replies, open));
+                    self.streams.insert(stream, SessionStream { replies, _open: open, forecasts: Vec::new() });
                 }
             }
-            Input::Session(event) => {
-                if let SessionEvent::StreamBroken { stream } = &event {
-                    self.streams.remove(stream);
-                }
-                self.step(Event::Session(event));
-            }
+            Input::Session(event) => self.on_session_event(event),
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
             Input::Limits(limits) => self.step(Event::LimitsSurveyed(limits)),
             Input::Clocks(clocks) => {
@@ -283,6 +286,23 @@ impl Driver {
 
     fn step(&mut self, event: Event) {
         self.drive(|actor, now, effects| actor.step(now, event, effects));
+    }
+
+    fn on_session_event(&mut self, event: SessionEvent) {
+        let mut reporter = None;
+        match &event {
+            SessionEvent::StreamBroken { stream } => drop(self.streams.remove(stream)),
+            SessionEvent::Heartbeat { stream, heartbeat } if heartbeat.condition.memory.is_some() => {
+                reporter = Some((*stream, heartbeat.sender.broker));
+            }
+            _ => {}
+        }
+        self.step(Event::Session(event));
+        if let (Some((stream, broker)), Some(actor)) = (reporter, &self.actor)
+            && let Some(stream) = self.streams.get_mut(&stream)
+        {
+            stream.forecasts = actor.budget_forecasts(broker);
+        }
     }
 
     /// Passes an input to the actor, starts the next decision, and carries out the effects.
@@ -318,8 +338,8 @@ impl Driver {
             }
             Effect::RespondToHeartbeat { stream, reply } => {
                 // If the broker's response queue is full, drop this heartbeat response. The broker's session continues.
-                if let Some((replies, _)) = self.streams.get(&stream)
-                    && replies.try_send(reply).is_err()
+                if let Some(SessionStream { replies, forecasts, .. }) = self.streams.get(&stream)
+                    && replies.try_send(super::reply::heartbeat(reply, forecasts)).is_err()
                 {
                     tracing::debug!(?stream, "a broker does not read the responses to its heartbeats");
                 }

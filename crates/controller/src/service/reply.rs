@@ -5,6 +5,7 @@
 //! status' metadata), `RESOURCE_EXHAUSTED`, `INVALID_ARGUMENT` and `FAILED_PRECONDITION` mean that nothing was done.
 //! `ABORTED` and `DEADLINE_EXCEEDED` mean that it may have been done.
 
+use raftsman_metadata::BudgetForecast;
 use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, ConvertError, controller as pb, partition_to_pb};
 use raftsman_types::ErrorCode;
 use tonic::Status;
@@ -66,13 +67,15 @@ pub(super) fn register_broker(reply: Reply) -> Result<pb::RegisterBrokerReply, S
     }
 }
 
-pub(super) fn heartbeat(reply: HeartbeatReply) -> pb::BrokerHeartbeatReply {
+pub(super) fn heartbeat(reply: HeartbeatReply, forecasts: &[BudgetForecast]) -> pb::BrokerHeartbeatReply {
     pb::BrokerHeartbeatReply {
         error_code: code(reply.error),
         fenced: reply.fenced,
         may_shut_down: reply.may_shut_down,
         metadata_version: reply.metadata_version,
         unclean_leader_election: Some(reply.unclean_leader_election),
+        accepts_peer_exceptions: true,
+        forecasts: forecasts.iter().map(Into::into).collect(),
     }
 }
 

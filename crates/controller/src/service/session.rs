@@ -2,7 +2,7 @@ use std::pin::Pin;
 
 use futures::{Stream, StreamExt, stream};
 use raftsman_net::runtime::boxed;
-use raftsman_rpc::controller as pb;
+use raftsman_rpc::{RepeatedPeers, controller as pb};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
@@ -37,7 +37,7 @@ pub(super) async fn open(
         // Sending fails only during shutdown.
         let _ = inputs.send(Input::Session(SessionEvent::StreamBroken { stream })).await;
     }));
-    let responses = ReceiverStream::new(responses).map(|response| Ok(reply::heartbeat(response)));
+    let responses = ReceiverStream::new(responses).map(Ok);
     let last = stream::once(async move { Err(ended()) });
     Ok(Box::pin(responses.chain(last)))
 }
@@ -48,7 +48,11 @@ async fn forward_heartbeats(
     mut heartbeats: Streaming<pb::BrokerHeartbeat>,
     inputs: &mpsc::Sender<Input>,
 ) {
-    while let Ok(Some(message)) = heartbeats.message().await {
+    let mut peers = RepeatedPeers::default();
+    while let Ok(Some(mut message)) = heartbeats.message().await {
+        if let Some(condition) = &mut message.condition {
+            peers.restore(condition);
+        }
         let heartbeat = match convert::heartbeat(&message) {
             Ok(heartbeat) => heartbeat,
             Err(error) => {

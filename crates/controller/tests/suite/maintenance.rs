@@ -2,7 +2,7 @@
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, NodeSurvey, Reply, Request};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
-use raftsman_metadata::{BrokenLink, Demotion, DemotionCause};
+use raftsman_metadata::{BrokenLink, BudgetUsage, CoordinatorMemory, Demotion, DemotionCause};
 use raftsman_protocol::messages::alter_maintenance::AlterMaintenanceRequest;
 use raftsman_types::BrokerId;
 use rand::rngs::StdRng;
@@ -192,4 +192,23 @@ fn in_random_histories_a_ready_node_fails_without_an_election_or_a_blocked_parti
         }
     }
     assert!(stopped > 40, "{stopped}");
+}
+
+#[test]
+fn the_successors_need_space_for_the_coordinators() {
+    // Each broker has 10 bytes of groups and 40 bytes of offsets. A pooled limit shrinks by the inherited groups.
+    for (limit, guaranteed, expected) in
+        [(90, 1, "still leads"), (89, 1, "would use 80"), (80, 80, "still leads"), (79, 79, "offsets.max.bytes")]
+    {
+        let mut cluster = Cluster::new();
+        let topic = cluster.world.image.topic_by_name("orders").unwrap();
+        for (partition, state) in &topic.partitions {
+            let at = raftsman_types::TopicIdPartition { topic_id: topic.id, partition: *partition };
+            let budgets = [0, 10, 40].map(|used| BudgetUsage { used, limit, guaranteed });
+            let memory = CoordinatorMemory { budgets, shards: vec![(at, [0, 10, 40])], limits_partitions: true };
+            cluster.world.reports.memory.0.insert(state.leader.unwrap(), memory.into());
+        }
+        let response = cluster.send("start", 2);
+        assert!(response.contains(expected), "{limit}: {response}");
+    }
 }

@@ -59,7 +59,7 @@ pub async fn handle(
 
 fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
     let budgets = &ctx.state.config.budgets;
-    let filled_by = |client: Option<ClientName>| {
+    let requested_by = |client: Option<ClientName>| {
         client.map_or_else(DescribedBudget::default, |client| DescribedBudget {
             principal: client.principal.to_string().into(),
             client_id: client.client_id.into(),
@@ -73,7 +73,11 @@ fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
         used: status.used as i64,
         limit: i64::try_from(status.limit).unwrap_or(i64::MAX),
         is_exceeded: status.is_exceeded,
-        ..filled_by(status.client)
+        filled_by: status.filled_by.map_or("", |kind| kind.name).into(),
+        stopped_node: status.forecast.map_or(0, |it| it.stopped.0),
+        used_after: status.forecast.map_or(0, |it| it.used as i64),
+        limit_after: status.forecast.map_or(0, |it| i64::try_from(it.limit).unwrap_or(i64::MAX)),
+        ..requested_by(status.client)
     });
     let (image, config) = (ctx.state.metadata.load(), &ctx.state.config);
     let used = image.partition_bytes(config.node_id);
@@ -83,7 +87,8 @@ fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
         used: used as i64,
         limit: i64::try_from(limit).unwrap_or(i64::MAX),
         is_exceeded: budgets.were_partitions_rejected(),
-        ..filled_by(budgets.top_partition_creator(&image))
+        filled_by: budgets.partitions_filled_by().map_or("", |kind| kind.name).into(),
+        ..requested_by(budgets.top_partition_creator(&image))
     });
     memory.chain(partitions).collect()
 }

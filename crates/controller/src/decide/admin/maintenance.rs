@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, Resource, features};
+use raftsman_metadata::{COORDINATOR_BUDGETS, MetadataImage, MetadataRecord, Operation, Resource, features};
 use raftsman_protocol::messages::alter_maintenance::{AlterMaintenanceRequest, AlterMaintenanceResponse};
-use raftsman_types::{BrokerId, ErrorCode, listed, plural};
+use raftsman_types::{BrokerId, ErrorCode, listed, plural, size};
 use rand::Rng;
 
 use super::call::Call;
@@ -114,6 +114,22 @@ fn obstacle(context: &DecisionContext<'_>, survey: &NodeSurvey, node: BrokerId) 
         .or_else(|| too_few_in_sync(context, survey, node))
         .or_else(|| last_broker(context, survey, node))
         .or_else(|| unconfirmed_link(context, node))
+        .or_else(|| exceeded_budget(context, node))
+}
+
+/// Finds a broker that would reject new clients after it has taken over its part of the node's coordinators. A budget of
+/// 0 does so on purpose.
+fn exceeded_budget(context: &DecisionContext<'_>, node: BrokerId) -> Option<String> {
+    context.image.brokers.keys().find_map(|broker| {
+        let forecasts = context.reports.memory().after_stop(context.image, node, *broker);
+        let largest = forecasts.iter().filter(|it| it.limit > 0 && it.used > it.limit).max_by_key(|it| it.used)?;
+        let (what, setting) = COORDINATOR_BUDGETS[largest.budget];
+        let (used, limit) = (size(largest.used), size(largest.limit));
+        Some(format!(
+            "{what} on broker {broker} would use {used} of {limit}, so it would reject new ones. Free memory as \
+             `raftsman health` advises, or raise {setting}"
+        ))
+    })
 }
 
 fn lost_majority(survey: &NodeSurvey, node: BrokerId) -> Option<String> {

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -6,6 +6,7 @@ use raftsman_metadata::{Generations, LogSummary, NodeLimits};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::fitness::Fitness;
+use super::forecast::MemoryReports;
 
 /// What the active controller knows about brokers in addition to the metadata, mostly from their heartbeats.
 pub trait BrokerReports {
@@ -21,6 +22,11 @@ pub trait BrokerReports {
     /// Returns the limits that a broker or controller has reported. By default there are none.
     fn limits(&self, _node: BrokerId) -> Option<NodeLimits> {
         None
+    }
+    /// The memory of the brokers' coordinators. By default it is unknown.
+    fn memory(&self) -> &MemoryReports {
+        static UNKNOWN: MemoryReports = MemoryReports(BTreeMap::new());
+        &UNKNOWN
     }
     /// The brokers' full disks and broken links. By default there are none.
     fn fitness(&self) -> &Fitness {

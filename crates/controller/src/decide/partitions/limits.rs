@@ -5,14 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_metadata::{Footprint, MetadataImage, MetadataRecord, NodeLimits, PartitionImage, TopicImage};
+use raftsman_metadata::{
+    COORDINATOR_BUDGETS, Footprint, MetadataImage, MetadataRecord, NodeLimits, PartitionImage, TopicImage,
+};
 use raftsman_settings::node::{
     DELETED_TOPIC_RETENTION_MS, PARTITIONS_MAX_BYTES, TOPIC_MAX_PARTITIONS, TOPIC_MIN_REPLICATION_FACTOR,
 };
 use raftsman_types::{BrokerId, CollectMap, ErrorCode, is_internal_topic};
 
 use super::reassignment::target_replicas;
-use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rejection};
+use crate::decide::context::{Decision, DecisionContext, Draft, MemoryReports, RequestError, rejection};
 
 /// Internal topics are exempt from the budget up to this size. A client can create them too, with any size.
 const MAX_EXEMPT_PARTITIONS: usize = 500;
@@ -21,10 +23,11 @@ const MAX_EXEMPT_PARTITIONS: usize = 500;
 pub(in crate::decide) struct Limits<'a> {
     image: &'a MetadataImage,
     nodes: BTreeMap<BrokerId, NodeLimits>,
+    memory: &'a MemoryReports,
 }
 
 impl<'a> Limits<'a> {
-    pub fn new(context: &DecisionContext<'_>, image: &'a MetadataImage) -> Limits<'a> {
+    pub fn new(context: &DecisionContext<'a>, image: &'a MetadataImage) -> Limits<'a> {
         let active = image.controller.map(|(id, _)| id);
         // A controller can stay registered after it has left the quorum, so registrations count only until the first poll.
         let members = &context.controllers.0;
@@ -39,7 +42,11 @@ impl<'a> Limits<'a> {
             },
             (false, reported) => reported.or(image.node_limits.get(&id).copied()).unwrap_or_default(),
         };
-        Limits { image, nodes: ids.into_iter().map(|id| (id, limits_of(id))).collect_map() }
+        Limits {
+            image,
+            memory: context.reports.memory(),
+            nodes: ids.into_iter().map(|id| (id, limits_of(id))).collect_map(),
+        }
     }
 
     /// Checks new partitions, given by their replicas, for a topic that has `present` partitions.
@@ -110,6 +117,15 @@ impl<'a> Limits<'a> {
         }
     }
 
+    /// Names the client state that reduces a node's partition budget by more than the partitions need.
+    fn larger_state(&self, node: BrokerId, needed: u64) -> Option<String> {
+        let memory = self.memory.0.get(&node).filter(|memory| memory.limits_partitions)?;
+        let (used, what) =
+            memory.budgets.iter().zip(COORDINATOR_BUDGETS).map(|(it, (what, _))| (it.used, what)).max()?;
+        (used > needed)
+            .then(|| format!("The {what} take {used} bytes of the same memory. Free them as `raftsman health` advises"))
+    }
+
     /// Checks that every node has memory for `metadata` and for its part of the new `replicas`.
     fn check_budgets<'r>(
         &self,
@@ -129,7 +145,7 @@ impl<'a> Limits<'a> {
                     true => format!(
                         "Deleted topics take {retained} bytes until {DELETED_TOPIC_RETENTION_MS} ends. Wait for that"
                     ),
-                    false => "Delete topics".to_owned(),
+                    false => self.larger_state(*id, needed).unwrap_or_else(|| "Delete topics".to_owned()),
                 };
                 return violation(format!(
                     "Node {id} would need {needed} bytes for partitions, but its {PARTITIONS_MAX_BYTES} is {budget}. \

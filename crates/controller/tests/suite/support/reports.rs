@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::decide::{BrokerReports, Fitness, ReportedLog};
+use raftsman_controller::decide::{BrokerReports, Fitness, MemoryReports, ReportedLog};
 use raftsman_metadata::{Generations, LogSummary, NodeLimits};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
@@ -14,6 +14,7 @@ use crate::transcripts::{number, numbers};
 #[derive(Default)]
 pub struct Reports {
     pub fitness: Fitness,
+    pub memory: MemoryReports,
     pub limits: BTreeMap<BrokerId, NodeLimits>,
     /// Each broker's report about its log. The same report is used for every partition. `None` simulates that all
     /// brokers reported identical logs long ago.
@@ -85,6 +86,10 @@ impl BrokerReports for Reports {
 
     fn limits(&self, node: BrokerId) -> Option<NodeLimits> {
         self.limits.get(&node).copied()
+    }
+
+    fn memory(&self) -> &MemoryReports {
+        &self.memory
     }
 
     fn has_failed(&self, broker: BrokerId) -> bool {

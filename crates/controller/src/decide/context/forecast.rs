@@ -1,0 +1,52 @@
+//! Foresees the usage of the coordinators' budgets after a broker has stopped.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, PartitionImage, ShardBytes};
+use raftsman_types::BrokerId;
+
+/// The last report of each broker.
+#[derive(Debug, Clone, Default)]
+pub struct MemoryReports(pub BTreeMap<BrokerId, Arc<CoordinatorMemory>>);
+
+impl MemoryReports {
+    /// The budgets of `broker` that would grow if `stopped` stopped.
+    pub fn after_stop(&self, image: &MetadataImage, stopped: BrokerId, broker: BrokerId) -> Vec<BudgetForecast> {
+        let (Some(lost), Some(own)) = (self.0.get(&stopped), self.0.get(&broker)) else { return Vec::new() };
+        let mut added = ShardBytes::default();
+        for (at, bytes) in &lost.shards {
+            // The report may precede a leader change.
+            let partition = image.partition(*at).filter(|partition| partition.leader == Some(stopped));
+            if partition.and_then(|partition| successor(image, partition)) == Some(broker) {
+                added.iter_mut().zip(bytes).for_each(|(sum, bytes)| *sum = sum.saturating_add(*bytes));
+            }
+        }
+        let total = added.into_iter().fold(0, u64::saturating_add);
+        let forecast = |budget: usize| {
+            let usage = own.budgets[budget];
+            let limit = usage.limit.saturating_sub(total - added[budget]).max(usage.guaranteed);
+            BudgetForecast { budget, stopped, used: usage.used.saturating_add(added[budget]), limit }
+        };
+        (0..added.len()).filter(|budget| added[*budget] > 0).map(forecast).collect()
+    }
+
+    /// For each budget of `broker`, the failure of another broker that would fill it most.
+    pub fn worst_cases(&self, image: &MetadataImage, broker: BrokerId) -> Vec<BudgetForecast> {
+        let share = |forecast: &BudgetForecast| forecast.used as f64 / forecast.limit.max(1) as f64;
+        let mut worst = BTreeMap::new();
+        for forecast in self.0.keys().flat_map(|stopped| self.after_stop(image, *stopped, broker)) {
+            let known = worst.entry(forecast.budget).or_insert(forecast);
+            if share(&forecast) > share(known) {
+                *known = forecast;
+            }
+        }
+        worst.into_values().collect()
+    }
+}
+
+/// The replica that an election would choose, unless a full disk or a broken link speaks against it.
+fn successor(image: &MetadataImage, partition: &PartitionImage) -> Option<BrokerId> {
+    let others = partition.replicas.iter().copied().filter(|id| Some(*id) != partition.leader);
+    others.filter(|id| partition.isr.contains(id) && image.is_active(*id)).min_by_key(|id| image.avoids_leading(*id))
+}
