@@ -217,6 +217,14 @@ impl Stalls {
         }
     }
 
+    /// Takes over the start of a stall from another observer, unless the group has committed since.
+    pub fn backdate(&mut self, group: &str, at: &TopicPartition, committed: Option<i64>, since_ms: i64) {
+        let backlog = self.groups.get_mut(group).and_then(|group| group.backlogs.get_mut(at));
+        if let Some(backlog) = backlog.filter(|backlog| backlog.committed == committed) {
+            backlog.since_ms = Some(since_ms);
+        }
+    }
+
     /// The groups that may have stalled partitions.
     pub fn groups_with_backlog(&self) -> BTreeSet<&str> {
         self.groups.keys().map(String::as_str).collect()

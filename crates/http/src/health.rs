@@ -9,6 +9,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
@@ -100,7 +101,7 @@ fn why_not_ready(status: &Status, broker: Option<&StatusSnapshot>) -> Option<&'s
 
 pub(crate) async fn metrics(
     State(node): State<NodeHandles>,
-) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
+) -> Result<([(HeaderName, &'static str); 1], Body), StatusCode> {
     let Status { is_ready, cluster_id, .. } = node.status.borrow().clone();
     let text = metrics::text(node.measured, is_ready, cluster_id, node.authorizer.rejections())
         .await

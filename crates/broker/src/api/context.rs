@@ -84,6 +84,7 @@ pub struct BrokerState {
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
     pub data_path: DataPath,
+    pub consoles: crate::peers::Consoles,
     pub failover_close: Arc<FailoverClose>,
     pub redirect: Redirect,
     pub fetch_sessions: FetchSessions,

@@ -3,7 +3,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_log::dir::LogDirectory;
-use raftsman_metadata::{Generations, Listener, LogReport, MetadataDelta, MetadataImage};
+use raftsman_metadata::{
+    BudgetForecast, CoordinatorMemory, Generations, Listener, LogReport, MetadataDelta, MetadataImage,
+};
 use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
@@ -92,6 +94,7 @@ pub(super) fn start(
         deletion,
         share_states,
         share,
+        consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
         client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
         failover_close: Arc::default(),
         redirect: Default::default(),
@@ -202,7 +205,10 @@ fn acceptors(
     threads: &Arc<NetworkThreads>,
 ) -> Result<(Bound, Vec<impl Future<Output = ()> + Send + use<>>), StartError> {
     let replication = state.replicas.service().server(state.config.authorizer.clone());
-    let services = BoxCloneSyncService::new(Routes::new(replication).add_service(state.schemas.server()).prepare());
+    let routes = Routes::new(replication)
+        .add_service(state.schemas.server())
+        .add_service(state.consoles.server(&state.config.authorizer));
+    let services = BoxCloneSyncService::new(routes.prepare());
     let mut addresses = Bound::new();
     let mut acceptors = Vec::new();
     for bound in listeners {
@@ -343,6 +349,7 @@ fn registration(state: &BrokerState) -> Registration {
     let mut listeners: Vec<Listener> = config.listeners.iter().map(endpoint).collect();
     listeners.stable_sort_by_key(|listener| listener.name != config.inter_broker_listener);
     let mut features = raftsman_metadata::features::SUPPORTED.to_vec();
+    features.push((raftsman_metadata::features::BROKER_BEHAVIOR, 0, 1));
     features.extend(config.serves_schemas.then_some(crate::schemas::SERVES_SCHEMAS));
     Registration {
         listeners,
@@ -388,6 +395,19 @@ impl SessionObserver for Replicas {
         let condition = self.0.replicas.condition();
         self.0.transactions.peers().set_unreachable(condition.unreachable.keys().copied().collect());
         raftsman_metadata::BrokerCondition { limits: self.0.config.budgets.node_limits(&self.0.config), ..condition }
+    }
+
+    fn coordinator_memory(&self) -> CoordinatorMemory {
+        let shards = crate::coordinator::shard_bytes(&self.0.coordinator, &self.0.transactions, &self.0.share_states);
+        CoordinatorMemory { shards, ..self.0.config.budgets.coordinator_memory() }
+    }
+
+    fn on_forecasts(&self, forecasts: Vec<BudgetForecast>) {
+        *self.0.config.budgets.forecasts.lock() = forecasts;
+    }
+
+    fn watch_all_peers(&self, is_expected: bool) {
+        self.0.replicas.watch_all_peers(is_expected);
     }
 
     fn can_resume_directories(&self) -> bool {

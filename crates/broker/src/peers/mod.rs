@@ -1,5 +1,5 @@
-//! Sends requests to other brokers in Kafka's protocol, such as transaction markers and share state. Replication and
-//! metadata use gRPC instead.
+//! Sends requests to other brokers in Kafka's protocol, such as transaction markers and share state. Replication,
+//! metadata and [`Consoles`] use gRPC instead.
 //!
 //! A connection carries one request at a time. While a request is in flight, further operations for the same broker are
 //! queued and then sent as one request.
@@ -10,6 +10,7 @@
 mod batches;
 mod client_id;
 mod connection;
+mod consoles;
 mod error;
 mod markers;
 mod memberships;
@@ -21,6 +22,7 @@ mod tests;
 pub(crate) use batches::Batches;
 pub use client_id::of_broker as broker_client_id;
 pub(crate) use client_id::{is_of_broker, without_incarnation};
+pub use consoles::Consoles;
 pub use error::PeerError;
 pub(crate) use markers::Marker;
 pub use pool::Peers;

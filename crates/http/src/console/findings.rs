@@ -23,6 +23,7 @@ const MAX_NAMED_GROUPS: usize = 10;
 
 /// With `quick`, responds immediately with only the findings that the metadata shows.
 pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
+    console.history.open().await;
     let _turn = Turns::take(&CHECKS).await?;
     let bootstrap_servers = console.clients.bootstrap.as_str();
     let options = with_timeout(user.client.options().clone(), user.client.options().api_timeout);

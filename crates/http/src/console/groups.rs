@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::extract::State;
-use raftsman_client::any_group::{Group, Kind, ask, ask_all};
+use raftsman_client::any_group::{Group, Kind, ask};
 use raftsman_client::group_lag::{GroupLags, LagBounds, Stall};
 use raftsman_client::{GroupListing, WaitingRecords};
 use raftsman_metadata::{MetadataImage, Resource};
@@ -19,6 +19,8 @@ use super::user::ConsoleUser;
 
 /// Groups in one response. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
+/// About this many offsets are in memory at a time while the groups are listed.
+const BATCH_OFFSETS: usize = 4_000;
 
 /// The stalled partitions of the last sample, unless the group has moved on since.
 fn stalls(console: &Shared, user: &ConsoleUser, group: &Group, lags: &GroupLags) -> Vec<Stall> {
@@ -43,20 +45,23 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     listed.retain(|group| user.may_describe(Resource::Group(&group.group_id)));
     let found = listed.len();
     listed.truncate(GROUPS);
-    let mut groups = ask_all(&user.client, &listed).await;
-    groups.iter_mut().for_each(|group| hide_topics(group, &user));
-    let is_incomplete = lacks_coordinator(&console.metadata.load()) || (topic.is_some() && groups.len() < found);
-    groups.retain(|group| topic.is_none_or(|topic| group.partitions().iter().any(|at| *at.topic == *topic)));
-    let lags = lag::measure(&console, &user.client, &groups, lag::uncommitted(&groups)).await;
-    let details = groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
-    listed.retain(|group| topic.is_none() || details.contains_key(&group.group_id));
-    let mut rows = Vec::new();
-    for listed in &listed {
-        let group = details.get(&listed.group_id).copied();
-        let mut row = summary(listed, group, &lags);
-        row["trend"] = json!(group.and_then(|it| trend(&console, &user, it, &stalls(&console, &user, it, &lags))));
-        rows.push(row);
+    console.history.open().await;
+    let (mut rows, mut described, mut rest) = (Vec::new(), 0, &listed[..]);
+    while !rest.is_empty() {
+        let (asked, mut groups) = lag::describe_next(&user.client, &mut rest, BATCH_OFFSETS).await;
+        described += groups.len();
+        groups.iter_mut().for_each(|group| hide_topics(group, &user));
+        groups.retain(|group| topic.is_none_or(|topic| group.partitions().iter().any(|at| *at.topic == *topic)));
+        let lags = lag::measure(&console, &user.client, &groups, lag::uncommitted(&groups)).await;
+        let details = groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
+        for listed in asked.iter().filter(|group| topic.is_none() || details.contains_key(&group.group_id)) {
+            let group = details.get(&listed.group_id).copied();
+            let mut row = summary(listed, group, &lags);
+            row["trend"] = json!(group.and_then(|it| trend(&console, &user, it, &stalls(&console, &user, it, &lags))));
+            rows.push(row);
+        }
     }
+    let is_incomplete = lacks_coordinator(&console.metadata.load()) || (topic.is_some() && described < found);
     Ok(Json(json!({ "groups": rows, "found": found, "isIncomplete": is_incomplete })))
 }
 
@@ -91,6 +96,7 @@ fn summary(listed: &GroupListing, group: Option<&Group>, lags: &GroupLags) -> Va
 /// One group with its members and partitions.
 pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("name")?;
+    console.history.open().await;
     let kind = Kind::look_up(&user.client, name).await?;
     let mut group = ask(user.client.clone(), name.to_owned(), kind).await?;
     hide_topics(&mut group, &user);

@@ -3,14 +3,36 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_client::any_group::Group;
+use raftsman_client::any_group::{Group, ask_all};
 use raftsman_client::group_lag::{ConsumerLag, GroupLags, LagBounds};
-use raftsman_client::{Client, OffsetAt, Offsets};
+use raftsman_client::{Client, GroupListing, OffsetAt, Offsets};
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{CollectMap, TopicIdPartition, TopicPartition};
 use serde_json::Value;
 
 use super::Parts;
+
+const MAX_CONCURRENT_GROUPS: usize = 16;
+
+/// Takes groups from the start of `rest` until they have about `max_offsets` partitions together. Returns them, with the
+/// descriptions of those whose coordinators have responded.
+pub(super) async fn describe_next<'a>(
+    client: &Client,
+    rest: &mut &'a [GroupListing],
+    max_offsets: usize,
+) -> (&'a [GroupListing], Vec<Group>) {
+    let (all, mut groups, mut offsets, mut count) = (*rest, Vec::new(), 0, 2);
+    while offsets < max_offsets && !rest.is_empty() {
+        let (next, later) = rest.split_at(count.min(rest.len()));
+        *rest = later;
+        let described = ask_all(client, next).await;
+        offsets += described.iter().map(|group| group.partitions().len()).sum::<usize>();
+        groups.extend(described);
+        count = (max_offsets.saturating_sub(offsets).saturating_mul(groups.len().max(1)) / offsets.max(1))
+            .clamp(1, MAX_CONCURRENT_GROUPS);
+    }
+    (&all[..all.len() - rest.len()], groups)
+}
 
 /// Adds the bounds to a JSON object, and `lag` if they are equal.
 pub(super) fn with_lag(bounds: LagBounds, mut view: Value) -> Value {

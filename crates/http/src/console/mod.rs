@@ -42,6 +42,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
+use raftsman_broker::peers::Consoles;
 use raftsman_client::{ClientOptions, Security};
 use raftsman_metadata::{Authorizer, Operation, Resource, StaticSettings};
 use raftsman_net::panics::contain_future;
@@ -92,7 +93,8 @@ pub(crate) struct Parts {
     may_write: bool,
     guard: Guard,
     feed: Feed,
-    history: history::History,
+    history: Arc<history::History>,
+    consoles: Consoles,
     disks: DiskCache,
     turns: records::Turns,
 }
@@ -120,7 +122,8 @@ impl Parts {
             may_write: options.may_write,
             guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),
             feed: Feed::new(),
-            history: history::History::default(),
+            history: history::History::offered_by(broker),
+            consoles: broker.consoles.clone(),
             disks: DiskCache::default(),
             turns: records::Turns::default(),
         }

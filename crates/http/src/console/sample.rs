@@ -52,6 +52,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         may_write,
         guard: Default::default(),
         feed: Feed::new(),
+        consoles: raftsman_broker::peers::Consoles::new(node_id, &Security::Plaintext, &Default::default()),
         history: Default::default(),
         disks: Default::default(),
         turns: Default::default(),

@@ -22,6 +22,7 @@ const PARTITIONS: usize = 2_000;
 /// The topics whose names contain `find`, by name.
 pub(crate) async fn topics(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
+    console.history.open().await;
     let disks = user.disks().await;
     let image = user.image();
     let names = image.topic_ids.iter().filter(|(name, _)| name.to_lowercase().contains(&find));

@@ -3,23 +3,19 @@ use std::sync::Arc;
 
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::coordinator::{CoordinatorMetrics, TransactionOverview};
-use raftsman_broker::lag::GroupLag;
 use raftsman_broker::metrics::RequestMetrics;
 use raftsman_net::{ListenerMetrics, NetworkMetrics};
+use raftsman_protocol::Str;
 use raftsman_replica::{AssignedPartitions, DirectoryState, ReplicaManager, ReplicaMeasures, TopicTraffic};
 use raftsman_types::Counter;
 
 use super::page::{Label, Page};
 use super::table::*;
 
-/// The figures of groups. Empty if collecting them took too long.
-pub(super) struct Groups {
-    pub lags: Vec<GroupLag>,
-    /// The number of groups by type and state.
-    pub counts: BTreeMap<(String, String), usize>,
-}
+/// The number of groups by type and state.
+type GroupCounts = BTreeMap<(Str, Str), usize>;
 
-pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &Groups) {
+pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &GroupCounts) {
     let status = broker.broker_status.snapshot();
     let state = match (status.stopping, status.unfenced) {
         (true, _) => 6,
@@ -145,32 +141,12 @@ fn directories(page: &mut Page, directories: &[DirectoryState]) {
     add(&DIRECTORY_FREE, |directory| directory.free_bytes);
 }
 
-fn group_metrics(page: &mut Page, groups: &Groups, metrics: &CoordinatorMetrics) {
-    for ((kind, state), count) in &groups.counts {
+fn group_metrics(page: &mut Page, groups: &GroupCounts, metrics: &CoordinatorMetrics) {
+    for ((kind, state), count) in groups {
         page.sample(&GROUPS, [Label::Text(kind), Label::Text(state)], count);
     }
     page.value(&REBALANCES, metrics.rebalances.get());
     page.value(&OFFSET_COMMITS, metrics.offset_commits.get());
-    let labels = |lag: &GroupLag| {
-        Page::labels(&GROUP_LAG, [Label::Text(&lag.group), Label::Text(&lag.topic), lag.partition.into()])
-    };
-    let labelled: Vec<(String, &GroupLag)> = groups.lags.iter().map(|lag| (labels(lag), lag)).collect();
-    for (labels, lag) in &labelled {
-        page.sample_of(&GROUP_OFFSET, labels, lag.committed);
-    }
-    let unread = || labelled.iter().filter_map(|(labels, lag)| Some((labels, lag.unread?)));
-    for (labels, records) in unread().filter_map(|(labels, unread)| Some((labels, unread.records?))) {
-        page.sample_of(&GROUP_LAG, labels, records);
-    }
-    for (labels, unread) in unread().filter(|(_, unread)| unread.deleted > 0) {
-        page.sample_of(&GROUP_DELETED_RECORDS, labels, unread.deleted);
-    }
-    for (labels, _) in unread().filter(|(_, unread)| unread.deleted > 0 || unread.records.is_none()) {
-        page.sample_of(&GROUP_OUT_OF_RANGE, labels, 1);
-    }
-    for (labels, age) in unread().filter_map(|(labels, unread)| Some((labels, unread.age?))) {
-        page.sample_of(&GROUP_LAG_SECONDS, labels, age.as_secs_f64());
-    }
 }
 
 fn transactions(page: &mut Page, transactions: &TransactionOverview) {

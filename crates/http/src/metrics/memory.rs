@@ -5,8 +5,9 @@ use raftsman_net::NetworkMetrics;
 
 use super::page::{Label, Page};
 use super::table::{
-    ESTABLISHED_PRODUCERS_EVICTED, FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_REJECTIONS,
-    MEMORY_BUDGET_USED, MEMORY_LIMIT, PRODUCER_IDS_BORROWED, PRODUCER_IDS_EVICTED, STALLED_CONNECTIONS,
+    ESTABLISHED_PRODUCERS_EVICTED, FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_FAILOVER,
+    MEMORY_BUDGET_REJECTIONS, MEMORY_BUDGET_USED, MEMORY_LIMIT, PRODUCER_IDS_BORROWED, PRODUCER_IDS_EVICTED,
+    STALLED_CONNECTIONS,
 };
 use crate::memory::{PROXY_REQUESTS, RESPONSES};
 
@@ -38,6 +39,10 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     }
     for (name, _, used) in &budgets {
         page.sample(&MEMORY_BUDGET_USED, [Label::Text(name)], *used);
+    }
+    for budget in client_state.iter().filter(|budget| budget.name != "producer_ids") {
+        let (used, limit) = budget.forecast.map_or((budget.used as u64, budget.limit as u64), |it| (it.used, it.limit));
+        page.sample(&MEMORY_BUDGET_FAILOVER, [Label::Text(budget.name)], used as f64 / limit.max(1) as f64);
     }
     for budget in &client_state {
         page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text(budget.name)], budget.rejections);

@@ -11,6 +11,7 @@ mod deletion;
 #[cfg(test)]
 mod documentation;
 mod integrity;
+mod lag;
 mod links;
 mod memory;
 mod page;
@@ -27,13 +28,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::{Duration, SystemTime};
 
+use axum::body::Body;
+use futures::{StreamExt, stream};
 use raftsman_broker::api::BrokerState;
 use raftsman_controller::ControllerMetrics;
 use raftsman_net::panics::{contain, contained};
 use raftsman_net::{NetworkMetrics, ServerTls};
-use raftsman_types::CollectMap;
 
-use self::broker::Groups;
+use self::lag::Pieces;
 use self::page::Page;
 use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, CLUSTER_INFO, NODE_READY, PANICS, REJECTIONS};
 use crate::proxy::ProxyMetrics;
@@ -41,8 +43,7 @@ use crate::proxy::ProxyMetrics;
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// How long the response waits for groups and the leaders of their partitions. Without them it has no
-/// metrics of groups.
+/// How long the response waits for the number of groups, which requires their changes to be committed.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parts of a node that are measured.
@@ -65,20 +66,18 @@ pub(crate) async fn text(
     is_ready: bool,
     cluster_id: Option<Arc<str>>,
     rejections: u64,
-) -> Option<String> {
-    let groups = async {
-        match &node.broker {
-            Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
-            None => None,
-        }
-    };
+) -> Option<Body> {
+    let lag = async { Some(raftsman_broker::lag::of_groups(node.broker.as_ref()?).await) };
+    let groups =
+        async { tokio::time::timeout(GROUPS_TIMEOUT, node.broker.as_ref()?.coordinator.count_groups()).await.ok() };
     let controller = async {
         match &node.controller {
             Some(controller) => controller.measure().await,
             None => None,
         }
     };
-    let (groups, controller) = tokio::join!(groups, controller);
+    let (groups, controller, lag) = tokio::join!(groups, controller, lag);
+    let lag = lag.unwrap_or_default();
     let Measured { started, broker, networks, certificates, proxy, last_backup_ms, .. } = node;
     // Replicas may be locked while they write, so this must not run on the thread of the
     // supervisor.
@@ -99,8 +98,8 @@ pub(crate) async fn text(
         }
         partition_budget::write(&mut page, broker.as_deref(), controller.as_ref());
         if let Some(broker) = broker {
-            let none = Groups { lags: Vec::new(), counts: Default::default() };
-            broker::write(&mut page, &broker, &groups.unwrap_or(none));
+            broker::write(&mut page, &broker, &groups.unwrap_or_default());
+            lag::write_omitted(&mut page, &lag);
             clients::write(&mut page, &broker.client_metrics);
             deletion::write(&mut page, &broker.deletion.status.findings());
             backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
@@ -116,15 +115,25 @@ pub(crate) async fn text(
         if let Some(controller) = controller {
             controller::write(&mut page, &controller);
         }
-        page.finish()
+        Pieces::new(page, lag)
     };
-    tokio::task::spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
+    let (first, rest) = next_piece(write).await?;
+    if rest.is_finished() {
+        return Some(Body::from(first));
+    }
+    let rest = stream::try_unfold(rest, async |rest| match rest.is_finished() {
+        true => Ok(None),
+        false => next_piece(|| rest).await.map(Some).ok_or("the metrics could not be written"),
+    });
+    Some(Body::from_stream(stream::iter([Ok(first)]).chain(rest)))
 }
 
-async fn groups(broker: &BrokerState) -> Groups {
-    let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(broker), broker.coordinator.count_groups());
-    let counts = counts.into_iter().map(|((kind, state), count)| ((kind.to_string(), state.to_string()), count));
-    Groups { lags, counts: counts.collect_map() }
+async fn next_piece(pieces: impl FnOnce() -> Pieces + Send + 'static) -> Option<(String, Pieces)> {
+    let write = || {
+        let mut pieces = pieces();
+        (pieces.next_piece(), pieces)
+    };
+    tokio::task::spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
 }
 
 #[cfg(test)]
@@ -142,9 +151,12 @@ mod tests {
             controller: None,
             proxy: None,
         };
-        let joined = text(node.clone(), true, Some("c".into()), 0).await.unwrap();
+        let read = async |body: Option<Body>| {
+            String::from_utf8(axum::body::to_bytes(body.unwrap(), usize::MAX).await.unwrap().into()).unwrap()
+        };
+        let joined = read(text(node.clone(), true, Some("c".into()), 0).await).await;
         assert!(joined.contains("\nraftsman_cluster_info{raftsman_cluster_id=\"c\"} 1\n"), "{joined}");
-        let text = text(node, false, None, 0).await.unwrap();
+        let text = read(text(node, false, None, 0).await).await;
         assert!(!text.contains("\nraftsman_cluster_info"), "{text}");
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");
         assert!(!text.contains("{directory=") && !text.contains("\nraftsman_transactions"), "{text}");

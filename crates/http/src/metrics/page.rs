@@ -64,6 +64,14 @@ impl Page {
         self.write(format_args!(" {value}\n"));
     }
 
+    /// Like [`Page::sample_of`], with labels that end before the value of the last one.
+    pub fn sample_of_partition(&mut self, metric: &'static Metric, labels: &str, partition: i32, value: impl Display) {
+        self.head(metric);
+        self.text += metric.name;
+        self.text += labels;
+        self.write(format_args!("{partition}\"}} {value}\n"));
+    }
+
     /// Adds durations in milliseconds.
     pub fn histogram<const N: usize>(
         &mut self,
@@ -99,6 +107,16 @@ impl Page {
         }
     }
 
+    pub fn bytes(&self) -> usize {
+        self.text.len()
+    }
+
+    /// Returns the text since the previous call. The current metric can be continued.
+    pub fn take_text(&mut self) -> String {
+        std::mem::take(&mut self.text)
+    }
+
+    #[cfg(test)]
     pub fn finish(self) -> String {
         self.text
     }

@@ -86,6 +86,8 @@ metrics! {
              `offsets`.";
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
             "Used part of a memory budget.";
+        MEMORY_BUDGET_FAILOVER = Gauge "raftsman_memory_budget_failover_ratio" ["budget"]
+            "Used share of a coordinator budget after the worst failure of one other broker.";
         MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
             "Requests rejected because they did not fit a budget for client state.";
         PRODUCER_IDS_BORROWED = Gauge "raftsman_producer_ids_borrowed_bytes" []
@@ -355,6 +357,11 @@ metrics! {
         GROUP_LAG_SECONDS = Gauge "kafka_consumergroup_lag_seconds" ["consumergroup", "topic", "partition"]
             "Consumer lag in seconds: the age of the group's first unconsumed record, by its timestamp. 0 if the \
              group has caught up.";
+        GROUP_IDLE = Gauge "raftsman_consumergroup_idle_seconds" ["consumergroup"]
+            "Time since the group's last commit, or 0 while it has members.";
+        LAG_OMITTED = Gauge "raftsman_consumergroup_omitted_offsets" ["cause"]
+            "Committed offsets whose lag this scrape lacks: `limit` (`metrics.lag.max.offsets`), `timeout`, or \
+             `unavailable` if the partition has no leader that responds.";
     }
     "Transactions" {
         TRANSACTIONS_OPEN = Gauge "raftsman_transactions_open" []

@@ -111,10 +111,8 @@ impl TestBroker {
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
         let metadata = MetadataCache::new(Arc::new(image));
-        let (peers, create_topics) = (
-            Peers::new(config.node_id, raftsman_net::Security::Plaintext),
-            topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone()),
-        );
+        let peers = Peers::new(config.node_id, raftsman_net::Security::Plaintext);
+        let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
         let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), Handle::current());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
@@ -142,6 +140,7 @@ impl TestBroker {
             deletion: crate::deletion::Deletion::default(),
             share_states,
             share,
+            consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
             client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
             failover_close: Arc::default(),
             redirect: Default::default(),

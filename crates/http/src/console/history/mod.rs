@@ -1,57 +1,84 @@
-//! The charts of throughput and lag. Each console samples the whole cluster, so its history survives the failure of
-//! other brokers. `sampler` takes the samples, `series` stores them, and `trend` interprets a group's lag.
+//! The charts of throughput and lag. A console samples the cluster while somebody uses it, or if it is one of the
+//! `recorders`. `sampler` takes the samples, `recording` and `series` store them, and `trend` interprets a group's lag.
 
+mod recorders;
+mod recording;
 pub(super) mod sampler;
 mod series;
 mod trend;
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use axum::extract::State;
 use parking_lot::Mutex;
-use raftsman_client::group_lag::{Stall, Stalls};
+use raftsman_broker::api::BrokerState;
+use raftsman_client::group_lag::Stall;
 use raftsman_metadata::Resource;
 use raftsman_types::StableSort;
 use serde_json::{Value, json};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::Shared;
+use super::feed::now_ms;
 use super::query::Query;
 use super::response::{HandlerResult, Json};
 use super::topics::is_internal;
 use super::user::ConsoleUser;
-use series::{Point, Samples};
+use recording::Recording;
+use series::Point;
 pub(super) use trend::Trend;
 
+const OPEN_TIMEOUT: Duration = Duration::from_secs(1);
+/// A sampled offset takes up to 1 KiB, so a sample takes up to 1/32 of the node's memory.
+const MEMORY_PER_OFFSET: usize = 32 << 10;
 const MAX_CHARTED_GROUPS: usize = 5;
 /// The period over which a topic's rate is averaged.
 const RATE_WINDOW_MS: i64 = 60_000;
 
 #[derive(Default)]
 pub(super) struct History {
-    samples: Mutex<Samples>,
-    stalls: Mutex<Stalls>,
+    recording: Mutex<Recording>,
     viewed: Notify,
+    is_recording: watch::Sender<bool>,
+    /// The most offsets of groups with members that one sample holds.
+    max_offsets: usize,
 }
 
 impl History {
+    /// Creates a history that the broker offers to other consoles.
+    pub fn offered_by(broker: &BrokerState) -> Arc<History> {
+        let max_offsets = broker.config.memory.limit.unwrap_or(usize::MAX) / MEMORY_PER_OFFSET;
+        let history = Arc::new(History { max_offsets, ..History::default() });
+        let offered = Arc::clone(&history);
+        broker.consoles.offer(Arc::new(move || offered.recording.lock().encode(now_ms())));
+        history
+    }
+
+    /// Notes that somebody uses the history, and waits briefly if it has to be copied first.
+    pub async fn open(&self) {
+        self.viewed.notify_one();
+        // After a timeout, the page shows the history with its next refresh.
+        let _ = tokio::time::timeout(OPEN_TIMEOUT, self.is_recording.subscribe().wait_for(|it| *it)).await;
+    }
+
     /// The trend of a group in the topics that the user may describe.
     pub fn trend(&self, group: &str, user: &ConsoleUser) -> Option<Trend> {
-        self.viewed.notify_one();
-        let samples = self.samples.lock();
+        let samples = &self.recording.lock().samples;
         let points = samples.of_group(group, &|topic| user.may_describe(Resource::Topic(topic)));
         trend::trend(&samples.times, &points?)
     }
 
     /// A group's stalled partitions in the topics that the user may describe.
     pub fn stalls(&self, group: &str, user: &ConsoleUser) -> Vec<Stall> {
-        let mut stalls = self.stalls.lock().of(group);
+        let mut stalls = self.recording.lock().stalls.of(group);
         stalls.retain(|stall| user.may_describe(Resource::Topic(&stall.at.topic)));
         stalls
     }
 
     /// The stalled groups that the user may describe, by name.
     pub fn stalled_groups(&self, user: &ConsoleUser) -> Vec<(String, Vec<Stall>)> {
-        self.viewed.notify_one();
-        let names = Vec::from_iter(self.stalls.lock().groups_with_backlog().into_iter().map(str::to_owned));
+        let names = Vec::from_iter(self.recording.lock().stalls.groups_with_backlog().into_iter().map(str::to_owned));
         let visible = names.into_iter().filter(|name| user.may_describe(Resource::Group(name)));
         let stalled = |name: String| Some(self.stalls(&name, user)).filter(|it| !it.is_empty()).map(|it| (name, it));
         visible.filter_map(stalled).collect()
@@ -59,16 +86,15 @@ impl History {
 
     /// The records per second that were recently written to a topic.
     pub fn rate(&self, topic: &str) -> Option<f64> {
-        self.viewed.notify_one();
-        let samples = self.samples.lock();
+        let samples = &self.recording.lock().samples;
         recent_rate(&samples.times, &samples.of_topics(&[topic]))
     }
 }
 
 /// The history of a `group`, a `topic` or the cluster, as far as the user may describe it. Unknown values are null.
 pub(crate) async fn history(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
-    console.history.viewed.notify_one();
-    let samples = console.history.samples.lock();
+    console.history.open().await;
+    let samples = &console.history.recording.lock().samples;
     let is_selected =
         |name: &str| query.get("topic").is_none_or(|topic| topic == name) && user.may_describe(Resource::Topic(name));
     let of_group =

@@ -1,16 +1,20 @@
-//! Samples the end offsets of all topics and the lag of all groups, with the permissions of the broker.
+//! Samples the end offsets of all topics and the lag of the groups, with the permissions of the broker.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::peers::broker_client_id;
 use raftsman_client::Client;
-use raftsman_client::any_group::{Group, ask_all};
+use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{StableSort, TopicPartition};
-use tokio::time::{sleep, timeout};
+use raftsman_types::{CollectMap, StableSort, TopicPartition};
+use tokio::time::{Instant, sleep, timeout};
 
+use super::recorders::Recorders;
+use super::recording::Recording;
 use super::series::{Point, Sample};
 use crate::console::feed::now_ms;
 use crate::console::lag;
@@ -18,6 +22,11 @@ use crate::console::topics::is_internal;
 use crate::console::{LOGGER, Parts};
 
 const MAX_GROUPS: usize = 1_000;
+/// The most offsets of groups without members in a sample: while somebody uses the console, and otherwise.
+const IDLE_OFFSETS_IN_USE: usize = 5_000;
+const IDLE_OFFSETS: usize = 2_000;
+/// How long a console counts as used after a request.
+const USE_WINDOW: Duration = Duration::from_secs(300);
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(20);
 /// The shortest pauses between two samples: while a page shows charts, while records are produced, and otherwise.
 const VIEWED_PAUSE: Duration = Duration::from_secs(2);
@@ -26,6 +35,7 @@ const IDLE_PAUSE: Duration = Duration::from_secs(30);
 /// The pause grows with the cost of a sample.
 const PAUSE_PER_GROUP: Duration = Duration::from_millis(30);
 const PAUSE_PER_PARTITION: Duration = Duration::from_micros(300);
+const UNVIEWED_FACTOR: u32 = 3;
 const MAX_PAUSE: Duration = Duration::from_secs(180);
 
 /// The offsets at one time. Whatever is missing is unknown.
@@ -37,29 +47,48 @@ struct Survey {
 }
 
 pub(in crate::console) async fn run(console: &Parts) {
-    let mut previous = Survey::default();
-    let mut pause = BUSY_PAUSE;
+    let history = &*console.history;
+    let (mut recorders, mut priorities) = (Recorders::default(), Priorities::default());
+    let (mut previous_image, mut viewed_at, mut pause) = (Arc::default(), None, BUSY_PAUSE);
     loop {
         // A page that shows charts or trends ends the pause early.
-        let _ = timeout(pause, console.history.viewed.notified()).await;
+        if timeout(pause, history.viewed.notified()).await.is_ok() {
+            viewed_at = Some(Instant::now());
+        }
         if !console.broker_status.is_admitted() {
             continue;
         }
+        let is_used = viewed_at.is_some_and(|at| at.elapsed() < USE_WINDOW);
+        if !is_used && !recorders.include(console).await {
+            history.is_recording.send_replace(false);
+            *history.recording.lock() = Recording::default();
+            (previous_image, pause) = (Arc::default(), IDLE_PAUSE);
+            continue;
+        }
+        let is_recording = *history.is_recording.borrow();
+        if !is_recording && let Some(copy) = recorders.copy(console).await {
+            *history.recording.lock() = copy;
+            previous_image = console.metadata.load();
+        }
         let image = console.metadata.load();
-        let survey = match console.clients.of(broker_client_id(&image, console.node_id)) {
-            Ok(client) => Survey::take(console, &client, image).await,
+        let client = match console.clients.of(broker_client_id(&image, console.node_id)) {
+            Ok(client) => client,
             Err(error) => return tracing::warn!(target: LOGGER, "the console has no charts: {error}"),
         };
-        let sample = survey.since(&previous);
-        let is_busy = sample.topics.values().any(|point| point.produced > 0.0);
-        console.history.samples.lock().record(now_ms(), sample);
-        console.history.stalls.lock().observe(now_ms(), &survey.groups, &survey.lags);
+        let mut groups = Vec::new();
+        if image.topic_by_name("__consumer_offsets").is_some() {
+            let idle_offsets = if is_used { IDLE_OFFSETS_IN_USE } else { IDLE_OFFSETS };
+            let describing = priorities.describe(&client, history.max_offsets, idle_offsets);
+            groups = timeout(GROUPS_TIMEOUT, describing).await.unwrap_or_default();
+        }
+        let survey = Survey::take(console, &client, Arc::clone(&image), groups).await;
         let cost = PAUSE_PER_GROUP * survey.groups.len() as u32 + PAUSE_PER_PARTITION * survey.lags.ends.len() as u32;
+        let is_busy = survey.record(&mut history.recording.lock(), std::mem::replace(&mut previous_image, image));
+        history.is_recording.send_replace(true);
         let shortest = cost.clamp(VIEWED_PAUSE, MAX_PAUSE);
-        // Each broker may have a console.
-        let cluster_cost = cost * survey.image.brokers.len() as u32;
-        pause = cluster_cost.clamp(if is_busy { BUSY_PAUSE } else { IDLE_PAUSE }, MAX_PAUSE).saturating_sub(shortest);
-        previous = survey.into_ends();
+        pause = (UNVIEWED_FACTOR * cost)
+            .clamp(if is_busy { BUSY_PAUSE } else { IDLE_PAUSE }, MAX_PAUSE)
+            .saturating_sub(shortest);
         sleep(shortest).await;
     }
 }
@@ -74,24 +103,32 @@ fn partitions(image: &MetadataImage) -> Vec<TopicPartition> {
     all
 }
 
-/// Beyond the limit, groups with members take precedence.
-async fn groups(client: &Client) -> Vec<Group> {
-    let mut listed = client.list_groups(&[], &[]).await.unwrap_or_else(|error| {
-        tracing::debug!(target: LOGGER, "the console's lag charts have a gap: {error}");
-        Vec::new()
-    });
-    listed.stable_sort_by_key(|group| group.state == "Empty");
-    listed.truncate(MAX_GROUPS);
-    ask_all(client, &listed).await
+/// When groups last had members. A group whose consumers have just failed matters more than an abandoned one.
+#[derive(Default)]
+struct Priorities(BTreeMap<String, Instant>);
+
+impl Priorities {
+    /// Describes the groups with members, and then the others, each kind up to about its number of offsets.
+    async fn describe(&mut self, client: &Client, max_offsets: usize, max_idle_offsets: usize) -> Vec<Group> {
+        let mut listed = client.list_groups(&[], &[]).await.unwrap_or_else(|error| {
+            tracing::debug!(target: LOGGER, "the console's lag charts have a gap: {error}");
+            Vec::new()
+        });
+        listed.stable_sort_by_key(|group| (group.state == "Empty", Reverse(self.0.get(&group.group_id).copied())));
+        listed.truncate(MAX_GROUPS);
+        let (mut live, mut idle) = listed.split_at(listed.partition_point(|group| group.state != "Empty"));
+        let now = Instant::now();
+        let earlier = idle.iter().filter_map(|group| self.0.remove_entry(&group.group_id));
+        self.0 = earlier.chain(live.iter().map(|group| (group.group_id.clone(), now))).collect_map();
+        let (_, mut groups) = lag::describe_next(client, &mut live, max_offsets).await;
+        groups.extend(lag::describe_next(client, &mut idle, max_idle_offsets).await.1);
+        groups
+    }
 }
 
 impl Survey {
-    async fn take(console: &Parts, client: &Client, image: Arc<MetadataImage>) -> Survey {
+    async fn take(console: &Parts, client: &Client, image: Arc<MetadataImage>, groups: Vec<Group>) -> Survey {
         let mut partitions = partitions(&image);
-        let groups = match image.topic_by_name("__consumer_offsets") {
-            Some(_) => timeout(GROUPS_TIMEOUT, groups(client)).await.unwrap_or_default(),
-            None => Vec::new(),
-        };
         partitions.extend(groups.iter().flat_map(Group::partitions).filter(|at| is_internal(&at.topic)).cloned());
         let mut lags = lag::measure(console, client, &groups, partitions).await;
         for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
@@ -104,26 +141,31 @@ impl Survey {
         Survey { image, groups, lags }
     }
 
-    /// Keeps what the next sample is compared with.
-    fn into_ends(self) -> Survey {
-        Survey {
-            image: self.image,
-            groups: Vec::new(),
-            lags: GroupLags { ends: self.lags.ends, ..GroupLags::default() },
-        }
+    /// Returns whether records were produced since the previous sample.
+    fn record(self, recording: &mut Recording, previous_image: Arc<MetadataImage>) -> bool {
+        let lags = GroupLags { ends: std::mem::take(&mut recording.ends), ..GroupLags::default() };
+        let sample = self.since(&Survey { image: previous_image, groups: Vec::new(), lags });
+        let is_busy = sample.topics.values().any(|point| point.produced > 0.0);
+        let now_ms = now_ms();
+        recording.samples.record(now_ms, sample);
+        recording.stalls.observe(now_ms, &self.groups, &self.lags);
+        recording.continue_copied_stalls(now_ms);
+        recording.ends = self.lags.ends;
+        is_busy
     }
 
     fn since(&self, previous: &Survey) -> Sample {
         let mut sample = Sample::default();
         for at in partitions(&self.image) {
             let produced = self.produced(previous, &at);
-            *sample.topics.entry(at.topic).or_default() += Point { produced, lag: 0.0 };
+            *sample.topics.entry(at.topic.to_string()).or_default() += Point { produced, lag: 0.0 };
         }
         for group in &self.groups {
             for at in group.partitions() {
                 let lag = self.lags.lag(group, at).max.map_or(f64::NAN, |records| records as f64);
                 let topics = sample.groups.entry(group.described.group_id.clone()).or_default();
-                *topics.entry(at.topic.clone()).or_default() += Point { produced: self.produced(previous, at), lag };
+                *topics.entry(at.topic.to_string()).or_default() +=
+                    Point { produced: self.produced(previous, at), lag };
             }
         }
         sample

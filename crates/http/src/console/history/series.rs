@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
-use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
 
 const RETENTION_MS: i64 = 3_600_000;
 const MAX_SAMPLES: usize = 160;
@@ -14,7 +15,8 @@ const MAX_TOPICS: usize = 2_000;
 /// A group has one series of its own, and one for each of its topics.
 const MAX_GROUP_SERIES: usize = 3_000;
 
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(from = "[Option<i64>; 2]", into = "[Option<i64>; 2]")]
 pub(super) struct Point {
     /// Records since the previous sample.
     pub produced: f64,
@@ -25,6 +27,19 @@ impl Point {
     pub const UNKNOWN: Point = Point { produced: f64::NAN, lag: f64::NAN };
 }
 
+impl From<[Option<i64>; 2]> for Point {
+    fn from(numbers: [Option<i64>; 2]) -> Point {
+        let [produced, lag] = numbers.map(|number| number.map_or(f64::NAN, |number| number as f64));
+        Point { produced, lag }
+    }
+}
+
+impl From<Point> for [Option<i64>; 2] {
+    fn from(point: Point) -> Self {
+        [point.produced, point.lag].map(|number| (!number.is_nan()).then_some(number as i64))
+    }
+}
+
 impl AddAssign for Point {
     fn add_assign(&mut self, other: Point) {
         self.produced += other.produced;
@@ -32,7 +47,7 @@ impl AddAssign for Point {
     }
 }
 
-pub(super) type ByTopic<T> = BTreeMap<Arc<str>, T>;
+pub(super) type ByTopic<T> = BTreeMap<String, T>;
 
 #[derive(Debug, Default)]
 pub(super) struct Sample {
@@ -42,6 +57,7 @@ pub(super) struct Sample {
 }
 
 /// Has a point for each of [`Samples::times`].
+#[derive(Serialize, Deserialize)]
 struct Series {
     points: Vec<Point>,
     last_seen_ms: i64,
@@ -61,6 +77,7 @@ impl Series {
     }
 }
 
+#[derive(Serialize, Deserialize)]
 struct GroupSeries {
     /// Zero where the group was sampled, and unknown elsewhere.
     base: Series,
@@ -68,7 +85,7 @@ struct GroupSeries {
     topics: ByTopic<Series>,
 }
 
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Samples {
     /// Milliseconds since 1970, ascending.
     pub times: Vec<i64>,
@@ -81,6 +98,18 @@ pub(super) struct Samples {
 }
 
 impl Samples {
+    /// Prepares another broker's samples, whose clock is `behind_ms` behind. Returns `None` if they break this release's limits.
+    pub fn adopted(mut self, behind_ms: i64) -> Option<Samples> {
+        self.times.iter_mut().for_each(|at_ms| *at_ms = at_ms.saturating_add(behind_ms));
+        let len = self.times.len();
+        self.for_each_series(&|points| {
+            points.resize(len, Point::UNKNOWN);
+            points.shrink_to(MAX_SAMPLES);
+        });
+        (len <= MAX_SAMPLES && self.topics.len() <= MAX_TOPICS && self.group_series() <= MAX_GROUP_SERIES)
+            .then_some(self)
+    }
+
     pub fn record(&mut self, at_ms: i64, sample: Sample) {
         match self.times.last() {
             Some(last) if last.abs_diff(at_ms) > MAX_PAUSE_MS || *last >= at_ms => *self = Samples::default(),
@@ -128,7 +157,11 @@ impl Samples {
     }
 
     fn free_series(&self) -> usize {
-        MAX_GROUP_SERIES - self.groups.values().map(|group| 1 + group.topics.len()).sum::<usize>()
+        MAX_GROUP_SERIES - self.group_series()
+    }
+
+    fn group_series(&self) -> usize {
+        self.groups.values().map(|group| 1 + group.topics.len()).sum::<usize>()
     }
 
     fn missing_series(&self, group: &str, topics: &ByTopic<Point>) -> usize {
@@ -138,7 +171,7 @@ impl Samples {
 
     /// Drops old samples, and merges the two closest ones if another would not fit. A gap survives the merge.
     fn shrink(&mut self, oldest_ms: i64) {
-        let is_recent = |_: &Arc<str>, series: &mut Series| series.last_seen_ms >= oldest_ms;
+        let is_recent = |_: &String, series: &mut Series| series.last_seen_ms >= oldest_ms;
         self.overflow_ms.take_if(|at_ms| *at_ms < oldest_ms);
         self.topics.retain(is_recent);
         self.groups.retain(|_, group| group.base.last_seen_ms >= oldest_ms);

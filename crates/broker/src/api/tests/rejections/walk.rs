@@ -108,8 +108,11 @@ async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     // The replication service checks ACLs in the replicas' copy of the metadata, so update that copy.
     broker.state.replicas.publish(&Default::default(), &broker.state.metadata.load());
     let replication = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
-    let mut service = tonic::service::Routes::new(replication).add_service(broker.state.schemas.server());
-    let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
+    let mut service = tonic::service::Routes::new(replication)
+        .add_service(broker.state.schemas.server())
+        .add_service(broker.state.consoles.server(&broker.state.config.authorizer));
+    let is_of_brokers =
+        |path: &str| ["replica", "schemas", "console"].iter().any(|it| path.starts_with(&format!("/raftsman.{it}.")));
     let mut failures = Vec::new();
     for (path, _) in raftsman_rpc::METHODS.iter().filter(|(path, _)| is_of_brokers(path)) {
         let request = http::Request::post(*path).extension(Caller::of(Principal::anonymous()));

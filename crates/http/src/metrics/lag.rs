@@ -1,0 +1,105 @@
+//! Writes the consumer lag in pieces, because its text can be larger than the node's memory.
+
+use raftsman_broker::lag::{LagReport, PartitionLag, TopicLag};
+
+use super::page::{Label, Page};
+use super::table::*;
+
+const PIECE_BYTES: usize = 1 << 20;
+
+type Value = fn(PartitionLag) -> Option<Number>;
+
+enum Number {
+    Whole(i64),
+    Seconds(f64),
+}
+
+static METRICS: [(&Metric, Value); 5] = [
+    (&GROUP_OFFSET, |lag| Some(Number::Whole(lag.committed))),
+    (&GROUP_LAG, |lag| lag.unread?.records.map(Number::Whole)),
+    (&GROUP_DELETED_RECORDS, |lag| lag.unread.filter(|it| it.deleted > 0).map(|it| Number::Whole(it.deleted))),
+    (&GROUP_OUT_OF_RANGE, |lag| {
+        lag.unread.filter(|it| it.deleted > 0 || it.records.is_none()).map(|_| Number::Whole(1))
+    }),
+    (&GROUP_LAG_SECONDS, |lag| lag.unread?.age.map(|age| Number::Seconds(age.as_secs_f64()))),
+];
+
+pub(super) fn write_omitted(page: &mut Page, LagReport { omitted, .. }: &LagReport) {
+    for (cause, count) in
+        [("limit", omitted.over_limit), ("timeout", omitted.late), ("unavailable", omitted.unavailable)]
+    {
+        page.sample(&LAG_OMITTED, [Label::Text(cause)], count);
+    }
+}
+
+/// The text of a page, followed by the lag.
+pub(super) struct Pieces {
+    page: Page,
+    report: LagReport,
+    /// Counts through the topics once for each of `METRICS`.
+    step: usize,
+}
+
+impl Pieces {
+    pub fn new(page: Page, report: LagReport) -> Pieces {
+        Pieces { page, report, step: 0 }
+    }
+
+    pub fn is_finished(&self) -> bool {
+        self.report.idle_times.is_empty() && self.step == METRICS.len() * self.report.topics.len()
+    }
+
+    pub fn next_piece(&mut self) -> String {
+        let end = self.page.bytes() + PIECE_BYTES;
+        while !self.is_finished() && self.page.bytes() < end {
+            if let Some((group, idle)) = self.report.idle_times.pop() {
+                self.page.sample(&GROUP_IDLE, [Label::Text(&group)], idle.as_secs());
+            } else {
+                let topics = &self.report.topics;
+                write_topic(&mut self.page, METRICS[self.step / topics.len()], &topics[self.step % topics.len()]);
+                self.step += 1;
+            }
+        }
+        self.page.take_text()
+    }
+}
+
+fn write_topic(page: &mut Page, (metric, value): (&'static Metric, Value), topic: &TopicLag) {
+    let first = Page::labels(metric, [Label::Text(&topic.group), Label::Text(&topic.topic), Label::Text("")]);
+    // Escaping the names only once saves most of the time.
+    let open = first.trim_end_matches("\"}");
+    for lag in topic.partitions.iter() {
+        match value(lag) {
+            Some(Number::Whole(number)) => page.sample_of_partition(metric, open, lag.partition, number),
+            Some(Number::Seconds(seconds)) => page.sample_of_partition(metric, open, lag.partition, seconds),
+            None => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_replica::ConsumerLag;
+
+    use super::*;
+
+    #[test]
+    fn a_large_report_comes_in_small_pieces_with_each_metric_in_one_block() {
+        let unread = Some(ConsumerLag { records: Some(4), age: None, deleted: 0 });
+        let topic = |group| TopicLag {
+            group: format!("\"{group}").into(),
+            topic: "t".into(),
+            partitions: (0..100).map(|partition| PartitionLag { partition, committed: 7, unread }).collect(),
+        };
+        let mut pieces =
+            Pieces::new(Page::default(), LagReport { topics: (0..200).map(topic).collect(), ..LagReport::default() });
+        let all = Vec::from_iter(std::iter::from_fn(|| (!pieces.is_finished()).then(|| pieces.next_piece())));
+        assert!(all.len() > 2 && all.iter().all(|piece| piece.len() < PIECE_BYTES + 10_000));
+        let text = all.concat();
+        assert_eq!((text.matches("# TYPE").count(), text.lines().count()), (2, 40_004));
+        assert_eq!(
+            text.lines().last(),
+            Some(r#"kafka_consumergroup_lag{consumergroup="\"199",topic="t",partition="99"} 4"#)
+        );
+    }
+}
