@@ -233,14 +233,26 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Flushes to {{ $labels.directory }} of {{ $labels.instance }} take {{ $value }} ms"
+      # When a group last had members or committed, as long as that is recent.
+      - record: raftsman:group:used
+        expr: time() - (min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) < 600)
+      # An idle group is abandoned, unless its uses within the last day span half an hour. Then its consumers may have failed.
+      - record: raftsman:group:abandoned
+        expr: >-
+          min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) >= 600
+          unless max_over_time(raftsman:group:used[1d]) - min_over_time(raftsman:group:used[1d]) >= 1800
       - alert: RaftsmanConsumerBehind
-        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
+        expr: >-
+          max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
+          unless on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman:group:abandoned
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
       - alert: RaftsmanConsumerOutOfRange
-        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
+        expr: >-
+          max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
+          unless on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman:group:abandoned
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -398,6 +410,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.budget }} budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: raftsman health names the client"
+      - alert: RaftsmanClientBudgetLacksReserve
+        expr: raftsman_memory_budget_failover_ratio > 0.75 unless raftsman_memory_budget_used_bytes / raftsman_memory_budget_bytes > 0.75
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "If another broker stops, the {{ $labels.budget }} budget of {{ $labels.instance }} will be {{ $value | humanizePercentage }} full: see raftsman health"
+      - alert: RaftsmanConsumerLagOmitted
+        expr: raftsman_consumergroup_omitted_offsets{cause="unavailable"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot measure the lag of {{ $value }} offsets, because their leaders do not respond"
       - alert: RaftsmanClientBudgetRejects
         expr: increase(raftsman_memory_budget_rejections_total[5m]) > 0
         labels: {severity: critical}

@@ -1,18 +1,22 @@
 //! Corruption, repairs, quarantine and the age of the last scrub.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, NodeDescription};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse, DescribedCorruption};
-use raftsman_types::{CollectMap, ErrorCode, listed_of, size, span};
+use raftsman_types::{CollectMap, ErrorCode, StableSort, listed, listed_of, size, span};
 use tokio::time::{Instant, timeout_at};
 
 use super::budgets;
 use super::nodes::is_reachable;
 
 const RANGES_PER_NODE: usize = 10;
+/// If more nodes have the same finding, the others are summarized.
+const MAX_DETAILED_NODES: usize = 5;
+const MAX_NAMED_NODES: usize = 10;
 const PATHS_PER_NODE: usize = 3;
 /// Starts the line about a queue whose jobs are stuck.
 pub const QUEUE_BLOCKED: &str = "Queue blocked:";
@@ -25,6 +29,8 @@ pub struct Integrity {
     pub hidden: Vec<String>,
     pub notes: Vec<String>,
 }
+
+type Node<'a> = (i32, &'a DescribeIntegrityResponse);
 
 enum Response {
     Described(Box<DescribeIntegrityResponse>),
@@ -82,21 +88,32 @@ async fn describe(client: &Client, node_id: Option<i32>, deadline: Instant) -> R
 
 impl Integrity {
     fn of(responses: &BTreeMap<i32, Response>, connection_flags: &str) -> Integrity {
-        let (mut integrity, mut scrubs) = (Integrity::default(), Vec::new());
+        let (mut integrity, mut nodes) = (Integrity::default(), Vec::new());
+        let mut unknown = BTreeMap::<(bool, &str), Vec<i32>>::new();
         for (id, response) in responses {
-            let unknown = |cause: &str| format!("Corruption unknown: node {id}: {cause}");
-            match response {
+            let (is_problem, cause) = match response {
                 Response::Described(node) => {
                     integrity.add(*id, node, connection_flags);
-                    scrubs.push(format!("{} on node {id}", last_scrub(node)));
+                    nodes.push((*id, &**node));
+                    continue;
                 }
-                Response::Unreachable => integrity.hidden.push(unknown("its address takes no connection from here")),
-                Response::OldRelease => integrity.hidden.push(unknown("its release does not scrub. Upgrade it")),
-                Response::Denied => {}
-                Response::Failed(cause) => integrity.problems.push(unknown(cause)),
-            }
+                Response::Unreachable => (false, "its address takes no connection from here"),
+                Response::OldRelease => (false, "its release does not scrub. Upgrade it"),
+                Response::Denied => continue,
+                Response::Failed(cause) => (true, cause.as_str()),
+            };
+            unknown.entry((is_problem, cause)).or_default().push(*id);
         }
-        integrity.notes.extend((!scrubs.is_empty()).then(|| format!("Scrub: {}", scrubs.join(", "))));
+        for ((is_problem, cause), ids) in unknown {
+            let lines = if is_problem { &mut integrity.problems } else { &mut integrity.hidden };
+            lines.extend(
+                ids.iter().take(MAX_DETAILED_NODES).map(|id| format!("Corruption unknown: node {id}: {cause}")),
+            );
+            let others = listed(ids.iter().skip(MAX_DETAILED_NODES), MAX_NAMED_NODES);
+            lines.extend((!others.is_empty()).then(|| format!("Corruption unknown: the same on nodes {others}")));
+        }
+        integrity.add_budgets(&nodes);
+        integrity.add_scrubs(&nodes);
         integrity
     }
 
@@ -105,10 +122,6 @@ impl Integrity {
         self.problems.extend(shown.iter().map(|range| describe_range(id, range, connection_flags)));
         let more = i64::from(node.corrupt_count) - shown.len() as i64;
         self.problems.extend((more > 0).then(|| format!("Corrupt: {more} more ranges on node {id}")));
-        for budget in &node.budgets {
-            let lines = if budget.is_exceeded { &mut self.problems } else { &mut self.notes };
-            lines.extend(budgets::describe(id, budget));
-        }
         for finding in &node.findings {
             let message = with_flags(&finding.message.replace(char::is_control, "?"), connection_flags);
             let (lines, line) = match finding.blocks_queue {
@@ -133,12 +146,50 @@ impl Integrity {
             let bytes = size(node.quarantined_bytes.unsigned_abs());
             self.notes.push(format!("Quarantine: {bytes} on node {id} in {paths}"));
         }
-        if node.is_scrub_overdue {
+    }
+
+    /// Spells out the fullest nodes for each budget, and only names the others.
+    fn add_budgets(&mut self, nodes: &[Node<'_>]) {
+        let mut alike = BTreeMap::<_, Vec<_>>::new();
+        for (id, node) in nodes {
+            for budget in &node.budgets {
+                let Some(line) = budgets::describe(*id, budget, &node.budgets) else { continue };
+                let kind = (line.starts_with(budgets::EXHAUSTED), &budget.setting);
+                alike.entry(kind).or_default().push((budget.limit.saturating_sub(budget.used), *id, line));
+            }
+        }
+        for ((is_exhausted, setting), mut found) in alike {
+            found.sort_unstable();
+            let (lines, start) =
+                if is_exhausted { (&mut self.problems, budgets::EXHAUSTED) } else { (&mut self.notes, "Warning:") };
+            let others = listed(found.iter().skip(MAX_DETAILED_NODES).map(|(_, id, _)| id), MAX_NAMED_NODES);
+            lines.extend(found.into_iter().take(MAX_DETAILED_NODES).map(|(.., line)| line));
+            lines.extend((!others.is_empty()).then(|| format!("{start} the same for {setting} on nodes {others}")));
+        }
+    }
+
+    fn add_scrubs(&mut self, nodes: &[Node<'_>]) {
+        let overdue = Vec::from_iter(nodes.iter().filter(|(_, node)| node.is_scrub_overdue).map(|(id, _)| id));
+        let subjects = match overdue.len() <= MAX_DETAILED_NODES {
+            true => overdue.iter().map(|id| format!("node {id} has")).collect(),
+            false => vec![format!("nodes {} have", listed(overdue, MAX_NAMED_NODES))],
+        };
+        for subject in subjects {
             self.notes.push(format!(
-                "Warning: node {id} has completed no scrub for twice log.scrub.interval.ms. Raise that setting or \
+                "Warning: {subject} completed no scrub for twice log.scrub.interval.ms. Raise that setting or \
                  log.scrub.max.bytes.per.second"
             ));
         }
+        let mut nodes = nodes.to_vec();
+        if nodes.len() > MAX_DETAILED_NODES {
+            // The worst come first: disabled, never completed, and then the oldest.
+            nodes.stable_sort_by_key(|(_, it)| {
+                (it.scrub_interval_ms >= 0, it.last_scrub_age_ms >= 0, Reverse(it.last_scrub_age_ms))
+            });
+        }
+        let scrubs =
+            listed(nodes.iter().map(|(id, node)| format!("{} on node {id}", last_scrub(node))), MAX_DETAILED_NODES);
+        self.notes.extend((!nodes.is_empty()).then(|| format!("Scrub: {scrubs}")));
     }
 }
 
@@ -165,7 +216,7 @@ pub fn with_flags(message: &str, connection_flags: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_protocol::messages::describe_integrity::DescribedFinding;
+    use raftsman_protocol::messages::describe_integrity::{DescribedBudget, DescribedFinding};
 
     use super::*;
 
@@ -210,5 +261,29 @@ mod tests {
         );
         assert_eq!(integrity.hidden, ["Corruption unknown: node 2: its release does not scrub. Upgrade it"]);
         assert_eq!(integrity.notes, ["Scrub: none yet on node 1"]);
+    }
+
+    #[test]
+    fn sixty_nodes_with_the_same_findings_take_few_lines_that_start_with_the_worst() {
+        let node = |id: i32| {
+            let budget = DescribedBudget {
+                name: "groups".into(),
+                used: 900 + i64::from(id),
+                limit: 1_000,
+                ..Default::default()
+            };
+            let node = DescribeIntegrityResponse {
+                scrub_interval_ms: 1,
+                last_scrub_age_ms: 1_000 * i64::from(id),
+                is_scrub_overdue: true,
+                budgets: vec![budget],
+                ..Default::default()
+            };
+            (id, if id <= 20 { Response::Unreachable } else { Response::Described(Box::new(node)) })
+        };
+        let Integrity { notes, hidden, .. } = Integrity::of(&(1..=60).map(node).collect_map(), "");
+        assert_eq!((notes.len(), hidden.len()), (8, 6));
+        assert!(notes.iter().all(|line| line.len() < 200), "{notes:#?}");
+        assert!(notes[0].contains("node 60") && notes[7].contains("node 60,") && notes[7].ends_with("and 35 more"));
     }
 }

@@ -149,6 +149,11 @@ impl Report {
             let state = self.state(b);
             format!("Node: {}\tAddress: {}:{}\tState: {state}", b.node_id, b.host, b.port)
         }));
+        if brokers.len() > 10 {
+            let others = Vec::from_iter(brokers.iter().filter(|it| self.state(it) != "up").map(|it| it.node_id));
+            let named = if others.is_empty() { "none".to_owned() } else { listed(others, 30) };
+            lines.push(format!("Brokers in total: {}\tMissing: {named}", brokers.len()));
+        }
         lines.push(format!(
             "Partitions: {}\tUnder-replicated: {}\tWithout leader: {}",
             self.partitions,
@@ -175,7 +180,7 @@ impl Report {
         }
         lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
         if !self.leaders.unreachable.is_empty() {
-            lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
+            lines.push(format!("Not checked, unreachable from here: {}", listed(&self.leaders.unreachable, 10)));
         }
         lines.extend(self.nodes.problems.iter().chain(&self.deletion.problems).chain(&self.warning).cloned());
         lines.extend(self.integrity.problems.iter().chain(&self.integrity.notes).cloned());

@@ -118,3 +118,42 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
             exp_annotations: {summary: "kafka-0 is close to its file descriptor limit"}
+
+  - name: a failed application is behind, but throwaway and forgotten groups are not
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="billing"}', values: 0x40 60+60x30}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 900x70}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="throwaway"}', values: 0x5 60+60x65}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="throwaway", topic="orders", partition="0"}', values: 900x70}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="forgotten"}', values: 90000+60x70}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="forgotten", topic="orders", partition="0"}', values: 900x70}
+      - {series: 'raftsman_consumergroup_offset_out_of_range{namespace="a", instance="kafka-0", consumergroup="forgotten", topic="orders", partition="0"}', values: 1x70}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: RaftsmanConsumerOutOfRange, exp_alerts: []}
+      - eval_time: 70m
+        alertname: RaftsmanConsumerBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
+            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders"}
+
+  - name: a budget has no room for a failover, and lag is missing
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_memory_budget_failover_ratio{namespace="a", instance="kafka-0", budget="groups"}', values: 1.2x15}
+      - {series: 'raftsman_memory_budget_failover_ratio{namespace="a", instance="kafka-0", budget="offsets"}', values: 0.75x15}
+      - {series: 'raftsman_consumergroup_omitted_offsets{namespace="a", instance="kafka-0", cause="unavailable"}', values: 7x15}
+      - {series: 'raftsman_consumergroup_omitted_offsets{namespace="a", instance="kafka-0", cause="limit"}', values: 9x15}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: RaftsmanClientBudgetLacksReserve, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RaftsmanClientBudgetLacksReserve
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0, budget: groups}
+            exp_annotations: {summary: "If another broker stops, the groups budget of kafka-0 will be 120% full: see raftsman health"}
+      - {eval_time: 14m, alertname: RaftsmanConsumerLagOmitted, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RaftsmanConsumerLagOmitted
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0, cause: unavailable}
+            exp_annotations: {summary: "kafka-0 cannot measure the lag of 7 offsets, because their leaders do not respond"}
