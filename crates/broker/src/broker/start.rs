@@ -256,10 +256,12 @@ async fn guide_clients(state: Arc<BrokerState>, peers: Peers) {
             state.failover_close.clone().run(state.config.node_id, state.metadata.clone(), is_silent).await;
         }
     };
-    tokio::join!(
-        after_silent_failures,
-        Redirect::run(state.clone(), |broker, timeout| peers.may_have_controller(broker, timeout))
-    );
+    // Probes between all pairs of brokers would overload a large cluster just when it has no controller.
+    let may_have_controller = |broker, timeout| {
+        let (is_related, peers) = (state.replicas.is_related_to(broker), &peers);
+        async move { is_related && peers.may_have_controller(broker, timeout).await }
+    };
+    tokio::join!(after_silent_failures, Redirect::run(state.clone(), may_have_controller));
 }
 
 /// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` rejects

@@ -20,6 +20,8 @@ pub use rows::{LagRows, PartitionLag};
 const BATCH_OFFSETS: usize = 10_000;
 /// No further batch starts after this time. Prometheus waits 10 s by default, and sending the page takes time too.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
+/// Replaces `TIME_LIMIT` for groups without members.
+const IDLE_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub struct LagReport {
@@ -72,13 +74,14 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     let total: usize = candidates.iter().map(|group| group.offsets).sum();
     let mut survey = LagSurvey::in_parts(total.min(capacity).div_ceil(BATCH_OFFSETS));
     let (mut report, mut batch, mut batched) = (LagReport::default(), Vec::new(), 0);
-    let (began, mut is_late) = (Instant::now(), false);
+    let (began, mut spent) = (Instant::now(), Duration::ZERO);
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     for Candidate { last_commit_ms, name, offsets } in candidates {
         let allowed = offsets.min(capacity);
         capacity -= allowed;
         report.omitted.over_limit += offsets - allowed;
-        if is_late || allowed == 0 {
+        let time_limit = if last_commit_ms.is_none() { TIME_LIMIT } else { IDLE_TIME_LIMIT };
+        if spent > time_limit || allowed == 0 {
             report.omitted.late += allowed;
             continue;
         }
@@ -88,7 +91,7 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
             batch.push(topic);
             if batched >= BATCH_OFFSETS {
                 report.measure(state, &mut survey, std::mem::take(&mut batch)).await;
-                (batched, is_late) = (0, began.elapsed() > TIME_LIMIT);
+                (batched, spent) = (0, began.elapsed());
             }
         }
         let used_at = last_commit_ms.map_or(now, |Reverse(ms)| Duration::from_millis(ms.max(0).unsigned_abs()));

@@ -206,7 +206,7 @@ fn only_new_share_partitions_are_rejected() {
 fn check_dynamic_retention<M: Machine>(mut bench: BenchOf<M>, setting: &str, minute: u64) {
     let set_minutes = |bench: &mut BenchOf<M>, minutes: u64| {
         let mut image = MetadataImage::default();
-        let settings = image.configs.entry(ConfigResource::cluster()).or_default();
+        let settings = std::sync::Arc::make_mut(image.configs.entry(ConfigResource::cluster()).or_default());
         settings.insert(setting.into(), (minutes * minute).to_string().into());
         bench.change_topics(image);
     };

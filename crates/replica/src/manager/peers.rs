@@ -44,8 +44,7 @@ impl ReplicaManager {
         let core = self.core();
         let image = core.image();
         let peers = image.brokers.values().filter(|it| it.id != core.me() && features::watches_peers(it));
-        let peers =
-            peers.map(|it| it.id).filter(|id| image.is_active(*id) && !self.inner.peers.lock().unrelated.contains(id));
+        let peers = peers.map(|it| it.id).filter(|id| image.is_active(*id) && self.is_related_to(*id));
         if image.is_active(core.me()) { core.followers.first_awaited(core.now(), peers) } else { None }
     }
 
@@ -56,6 +55,11 @@ impl ReplicaManager {
         if is_expected && !was_expected {
             self.update_streams();
         }
+    }
+
+    /// Whether a broker shares work with this one, or is its neighbor by ID.
+    pub fn is_related_to(&self, peer: BrokerId) -> bool {
+        !self.inner.peers.lock().unrelated.contains(&peer)
     }
 
     pub(crate) fn set_unrelated_peers(&self, unrelated: BTreeSet<BrokerId>) {

@@ -62,7 +62,7 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
             StreamEnd::Superseded => backoff = Duration::ZERO,
             StreamEnd::Rejected(status) => {
                 core.connection_lost(stream.leader, &format!("it rejects this broker: {}", status.message()));
-                backoff = policy.max;
+                backoff = extend(policy.max);
             }
             StreamEnd::Broken(reason) => {
                 if was_connected || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {

@@ -29,10 +29,11 @@ impl<O: StreamOwner + TicksStreams<SendStream<O>>> FollowerStreams<O> {
         open.push(Arc::downgrade(send_stream));
     }
 
-    /// Sends a probe on every stream. A follower's response confirms that the follower still treats this broker as the
+    /// Sends a probe to each follower. A follower's response confirms that the follower still treats this broker as the
     /// leader. This lets the broker keep serving as leader while it cannot reach a controller.
     pub fn probe(&self) {
-        self.open().iter().for_each(|send_stream| send_stream.request_probe());
+        // A stream without subscriptions confirms nothing, and a large cluster has many.
+        self.open().iter().filter(|it| it.has_subscriptions()).for_each(|it| it.request_probe());
     }
 
     /// Tells each idle stream whether another stream to the same follower has had appends. A stream limits its catch-up

@@ -96,6 +96,10 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         true
     }
 
+    pub fn has_subscriptions(&self) -> bool {
+        !self.state.lock().subscriptions.is_empty()
+    }
+
     /// Queues a probe, which asks the follower to confirm that it still follows this leader.
     pub fn request_probe(&self) {
         self.state.lock().probe_requested = true;

@@ -13,7 +13,7 @@ use tonic::{Code, Status};
 
 use super::ControllerError;
 use super::channels::{AttemptError, Channels, Purpose};
-use super::timers::{MIN_BACKOFF, Timers};
+use super::timers::{MIN_BACKOFF, Timers, outage_backoff};
 
 /// An attempt is started only if at least this much time remains before the deadline. With less time, the attempt could
 /// time out, which leaves its outcome unknown.
@@ -47,6 +47,8 @@ pub(crate) struct Search {
     /// The controllers still to be tried in the current round. A round tries each configured controller once.
     round: VecDeque<String>,
     round_started: Option<Instant>,
+    /// Since when all rounds have failed quickly.
+    failing_since: Instant,
     /// The pause before this round.
     backoff: Duration,
     /// The number of redirects in this round. It is limited, because two controllers might redirect to each other.
@@ -73,6 +75,7 @@ impl Controllers {
         Search {
             round: VecDeque::new(),
             round_started: None,
+            failing_since: Instant::now(),
             backoff: Duration::ZERO,
             hints: 0,
             hint: self.active.borrow().clone(),
@@ -96,9 +99,13 @@ impl Controllers {
                 // Reset the backoff if the last round of attempts took `FAILED_LATELY` or longer. In so long a round,
                 // either a controller served a stream for a while, or attempts timed out, which was delay enough.
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
+                if previous.is_zero() {
+                    search.failing_since = Instant::now();
+                }
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
-                tokio::time::sleep(extend(search.backoff).min(spare.max(MIN_BACKOFF))).await;
+                let pause = extend(search.backoff).max(outage_backoff(search.failing_since.elapsed()));
+                tokio::time::sleep(pause.min(spare.max(MIN_BACKOFF))).await;
             }
             search.round_started = Some(Instant::now());
             search.hints = 0;

@@ -8,8 +8,15 @@ use raftsman_types::Backoff;
 
 pub(super) const MIN_BACKOFF: Duration = Duration::from_millis(30);
 const MAX_BACKOFF: Duration = Duration::from_millis(300);
+const OVERDUE_FAILOVER: Duration = Duration::from_secs(3);
 const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
 const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
+
+/// The least backoff after no controller has been active for `outage`. Once a failover is overdue, the retries of many
+/// brokers may be what keeps the controllers from completing their election.
+pub(super) fn outage_backoff(outage: Duration) -> Duration {
+    if outage < OVERDUE_FAILOVER { Duration::ZERO } else { MAX_BACKOFF.mul_f64(1.0 - rand::random::<f64>() / 3.0) }
+}
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Timers {
