@@ -7,6 +7,7 @@
 //! of work says more than throughput.
 
 mod balance;
+mod brokers;
 mod connection;
 mod consumers;
 mod counts;
@@ -122,6 +123,11 @@ enum Alone {
     Groups {
         #[arg(default_value_t = 100, value_parser = count().range(2..))]
         members: usize,
+    },
+    /// Connections, control traffic and CPU by the number of brokers, idle and scraped
+    Brokers {
+        #[arg(default_values_t = [3, 10, 30, 60], value_parser = count().range(3..))]
+        counts: Vec<usize>,
     },
     /// Cost of consumers while nothing is written, next to Apache Kafka
     Idle {
@@ -241,6 +247,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Versus(options) => versus::run(&options),
         Alone::NetworkFaults(options) => network_faults::run(&options),
         Alone::Groups { members } => groups::run(members),
+        Alone::Brokers { counts } => brokers::run(&counts),
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),
         Alone::ManyPartitions { partitions } => many_partitions::run(partitions),

@@ -107,6 +107,26 @@ impl ProcessCluster {
         self.wait_until_complete();
     }
 
+    /// Like [`start_nodes`](Self::start_nodes), but one broker at a time, because dozens of starting processes starve the
+    /// controllers on a small machine. Needs dedicated controllers.
+    pub fn start_nodes_in_turn(&mut self) {
+        for controller in &mut self.controllers {
+            if !controller.is_running() {
+                controller.restart();
+            }
+        }
+        for node in &mut self.nodes {
+            if !node.is_running() {
+                let before = node.lines_with(&["INFO ready"]).len();
+                node.restart();
+                crate::wait_until("a broker to start", crate::WAIT_TIMEOUT, || {
+                    node.lines_with(&["INFO ready"]).len() > before
+                });
+            }
+        }
+        self.wait_until_complete();
+    }
+
     /// Configures a cluster without starting it.
     pub fn prepare(options: &ClusterOptions) -> ProcessCluster {
         let count = if options.nodes == 0 { 3 } else { options.nodes };
