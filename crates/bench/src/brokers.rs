@@ -44,8 +44,12 @@ pub fn run(counts: &[usize]) -> Result {
     Ok(())
 }
 
+fn active_controller(cluster: &ProcessCluster) -> Result<i32> {
+    Ok(cluster.tools().ask(async |client| client.describe_quorum().await)?.leader_id)
+}
+
 fn measure(cluster: &ProcessCluster, pages: &[SocketAddr]) -> Result {
-    let active = cluster.tools().active_controller()?;
+    let active = active_controller(cluster)?;
     let controller = cluster.controllers.iter().find(|node| node.id == active).ok_or("no controller is active")?;
     std::thread::sleep(SETTLES);
     let before = accepted(controller)?;
@@ -54,7 +58,7 @@ fn measure(cluster: &ProcessCluster, pages: &[SocketAddr]) -> Result {
     std::thread::sleep(MEASURED);
     let after = accepted(controller)?;
     let [of_brokers, of_controller] = meters.map(|meter| meter.read());
-    if cluster.tools().active_controller()? != active {
+    if active_controller(cluster)? != active {
         return Err("the active controller has changed: run this on an idle machine".into());
     }
     let bytes: u64 = after.iter().map(|(ends, bytes)| bytes.saturating_sub(*before.get(ends).unwrap_or(&0))).sum();

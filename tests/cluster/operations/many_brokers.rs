@@ -30,7 +30,8 @@ fn sixty_brokers_lose_nothing_with_a_broker_a_controller_and_a_zone() {
     load.wait_for_acks(500, TIMEOUT);
     for fault in ["broker", "controller", "zone"] {
         let tools = cluster.tools();
-        let active = wait_until_some("an active controller", TIMEOUT, || tools.active_controller().ok());
+        let controller = || tools.ask(async |client| client.describe_quorum().await).map(|quorum| quorum.leader_id);
+        let active = wait_until_some("an active controller", TIMEOUT, || controller().ok());
         let is_lost = |id: i32| match fault {
             "broker" => id == 7,
             "controller" => id == active,
@@ -44,7 +45,7 @@ fn sixty_brokers_lose_nothing_with_a_broker_a_controller_and_a_zone() {
             .filter(|node| is_lost(node.id))
             .for_each(|node| node.kill());
         wait_until(&format!("leaders without the {fault}"), TIMEOUT, || {
-            tools.active_controller().is_ok_and(|id| !is_lost(id))
+            controller().is_ok_and(|id| !is_lost(id))
                 && tools.describe(TOPIC).is_ok_and(|all| all.iter().all(|it| it.leader.is_some_and(|id| !is_lost(id))))
         });
         load.wait_for_acks(500, TIMEOUT);

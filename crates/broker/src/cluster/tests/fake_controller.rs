@@ -166,7 +166,7 @@ impl Controller for Shared {
             while let Ok(Some(heartbeat)) = heartbeats.message().await {
                 let reply = shared.asked(|script| {
                     script.heartbeats.push(heartbeat);
-                    script.heartbeat
+                    script.heartbeat.clone()
                 });
                 if let Some(reply) = reply
                     && replies.send(Ok(reply)).await.is_err()
