@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, http};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, http, try_wait_until};
 use raftsman_types::TopicPartition;
 
 use crate::meter::Meter;
@@ -34,7 +34,8 @@ pub fn run(counts: &[usize]) -> Result {
             (0..count as i32).map(|partition| (TopicPartition { topic: "read".into(), partition }, 0)),
         );
         for group in 0..GROUPS {
-            tools.ask(async |client| client.alter_offsets(&format!("group-{group}"), &offsets).await)?;
+            let commit = || tools.ask(async |client| client.alter_offsets(&format!("group-{group}"), &offsets).await);
+            try_wait_until("a commit", WAIT_TIMEOUT, || commit().is_ok())?;
         }
         scrape(&pages);
         measure(&cluster, &pages)?;
