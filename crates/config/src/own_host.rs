@@ -1,8 +1,9 @@
 //! The hosts that a node advertises for listeners without an entry in `advertised.listeners`.
 
-use std::net::{ToSocketAddrs, UdpSocket};
+use std::net::ToSocketAddrs;
 
 use raftsman_net::SecurityProtocol;
+use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::node;
 
 use super::input::Settings;
@@ -67,6 +68,7 @@ pub(super) fn is_own_controller(listeners: &ListenerMap, host: &str, port: u16) 
     };
     let is_advertised = listeners.advertised.iter().chain([advertised]).any(|it| it.host.eq_ignore_ascii_case(host));
     // Only an address of this machine can be bound.
-    let is_local = || (host, 0).to_socket_addrs().is_ok_and(|mut all| all.all(|it| UdpSocket::bind(it).is_ok()));
+    let is_local =
+        || (host, 0).to_socket_addrs().is_ok_and(|mut all| all.all(|it| ListeningSocket::bind_address(it).is_ok()));
     [bound.port, advertised.port].contains(&port) && (is_advertised || is_loopback(host) || is_local())
 }

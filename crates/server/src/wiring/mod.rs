@@ -59,9 +59,7 @@ pub(crate) fn broker_config(
         inter_broker_listener: Arc::from(config.listeners.inter_broker.as_str()),
         controller_endpoints: config.controller_endpoints(),
         log_dirs: config.log_dirs.clone(),
-        mover_threads: settings
-            .get(node::NUM_REPLICA_ALTER_LOG_DIRS_THREADS)
-            .and_then(|threads| threads.try_into().ok()),
+        mover_threads: settings.get(node::NUM_REPLICA_ALTER_LOG_DIRS_THREADS).and_then(|it| it.try_into().ok()),
         rack: settings.get(node::BROKER_RACK).map(Arc::from),
         in_force: in_force(config, &network),
         network,
