@@ -27,19 +27,30 @@ fn confluent_kafka_loses_a_node_and_no_record() {
     assert!(verdict.is_clean(), "{verdict}");
 }
 
-#[test]
-#[ignore = "needs Python"]
-fn a_transactional_producer_finds_the_group_coordinator_after_the_old_one_has_stopped() {
+/// Runs a script that ends one of the nodes, and returns its output.
+fn run_with_process_ids(script: &str) -> String {
     require(&[Need::Python]);
     let mut cluster = start_cluster();
     cluster.tools().create_topic("orders", 3, 3);
-    let mut script = python("confluent_send_offsets.py");
+    let mut script = python(script);
     script.args([&cluster.bootstrap_servers(), "orders"]);
     for id in 1..=3 {
         cluster.node(id).allow_to_end();
         script.arg(cluster.node(id).process_id().unwrap().to_string());
     }
-    assert_eq!(succeed(script).trim(), "2");
+    succeed(script)
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_transactional_producer_finds_the_group_coordinator_after_the_old_one_has_stopped() {
+    assert_eq!(run_with_process_ids("confluent_send_offsets.py").trim(), "2");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn an_admin_client_with_several_connections_leaves_a_killed_broker() {
+    assert_eq!(run_with_process_ids("confluent_admin_failover.py").trim(), "delete");
 }
 
 #[test]

@@ -145,7 +145,7 @@ impl ClientConnection {
         if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
             return startup_gate::reject(&context, api.key, &mut call);
         }
-        self.close.on_request(api.key, self.software.get());
+        self.close.on_request(api.key);
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
         let response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && context.may_be_redirected() {
             true => self.state.redirect.unless_abandoned((api.begin)(context, call)),
@@ -165,7 +165,7 @@ impl ConnectionDispatcher for ClientConnection {
         if self.disconnect.poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        self.close.poll(cx, &self.state.failover_close, &self.produced)
+        self.close.poll(cx, &self.state.failover_close, &self.produced, self.software.get())
     }
 
     fn on_client_closed(&mut self) {

@@ -1,4 +1,4 @@
-//! Makes librdkafka clients refresh their metadata after another broker has failed silently.
+//! Makes librdkafka clients refresh their metadata after another broker has failed.
 //!
 //! A host that loses power closes no connection, so librdkafka waits 60 s for its responses. It does refresh its
 //! metadata when any other connection closes, and since version 2.10 it abandons a broker that the metadata omits.
@@ -7,8 +7,10 @@
 //! librdkafka resends the batches of an abandoned broker even with `retries=0`, and versions before 2.10 send newer
 //! batches to the new leader first. librdkafka has separate connections to coordinators, and those stay open.
 //!
-//! Admin clients stay connected too. They refresh only after losing all connections, and librdkafka 2.16 then discards the
-//! brokers that it has learned, which strands a client whose only bootstrap server is the failed broker.
+//! An admin client has no topics, so it does not refresh even when a broker exits. It keeps trying that broker as long as it
+//! has any other connection, and it often opens a second one when it starts. Such a connection is closed after an exit.
+//! A client that has addressed brokers individually stays connected: if it lost a connection to every broker, librdkafka
+//! 2.16 would discard them all, although the one that has exited may be its only bootstrap server.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,7 +21,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::join_all;
 use parking_lot::Mutex;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_protocol::ApiKey;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
@@ -37,12 +39,16 @@ const METADATA_LAG: Duration = Duration::from_secs(1);
 const STAGGER: Duration = Duration::from_secs(2);
 /// The pause after each connection, which limits the rate of reconnects.
 const CLOSE_INTERVAL: Duration = Duration::from_millis(1);
+/// A connection is idle if it sends no request for this long after a broker was fenced.
+const IDLE_AFTER: Duration = Duration::from_millis(500);
 
 /// The librdkafka connections of a broker.
 #[derive(Default)]
 pub struct FailoverClose {
-    /// Each connection is sent the time since which Metadata responses omit the failed broker.
-    subscribers: Mutex<Vec<oneshot::Sender<Instant>>>,
+    /// Each connection is sent the time since which Metadata responses omit a silent broker.
+    pub(super) data: Subscribers,
+    /// Each connection is sent the time at which a broker that has exited was fenced.
+    pub(super) admin: Subscribers,
 }
 
 impl FailoverClose {
@@ -51,6 +57,42 @@ impl FailoverClose {
         self: Arc<Self>,
         this_broker: BrokerId,
         metadata: MetadataCache,
+        is_silent: impl Fn(BrokerId, Duration) -> F,
+    ) {
+        tokio::join!(
+            self.watch_silent_failures(this_broker, &metadata, &is_silent),
+            self.watch_exits(this_broker, &metadata, &is_silent)
+        );
+    }
+
+    async fn watch_exits<F: Future<Output = bool>>(
+        &self,
+        this_broker: BrokerId,
+        metadata: &MetadataCache,
+        is_silent: impl Fn(BrokerId, Duration) -> F,
+    ) {
+        let unfenced = || {
+            let image = metadata.load();
+            let others = image.brokers.values().filter(|it| it.id != this_broker && it.state != BrokerState::Fenced);
+            BTreeSet::from_iter(others.map(|it| it.id))
+        };
+        let (mut images, mut current) = (metadata.subscribe(), unfenced());
+        while images.changed().await.is_ok() {
+            let (fenced_at, before) = (Instant::now(), std::mem::replace(&mut current, unfenced()));
+            // The connection may also be a producer's, for which a refresh is unsafe while the broker is silent.
+            let probes = join_all(before.difference(&current).map(|id| is_silent(*id, IDLE_AFTER)));
+            let silent = probes.await;
+            if !silent.is_empty() && !silent.contains(&true) && !current.is_empty() {
+                sleep_until(fenced_at + IDLE_AFTER).await;
+                self.admin.notify(fenced_at).await;
+            }
+        }
+    }
+
+    async fn watch_silent_failures<F: Future<Output = bool>>(
+        &self,
+        this_broker: BrokerId,
+        metadata: &MetadataCache,
         is_silent: impl Fn(BrokerId, Duration) -> F,
     ) {
         let is_lost = |id: BrokerId| id != this_broker && metadata.was_lost_within(id, Duration::MAX);
@@ -71,15 +113,20 @@ impl FailoverClose {
             sleep_until(omitted + delay).await;
             if let Some(broker) = silent.iter().find(|id| is_lost(**id)) {
                 tracing::info!(%broker, "a broker has failed silently: prompting librdkafka clients to refresh their metadata");
-                self.notify(omitted).await;
+                self.data.notify(omitted).await;
             }
         }
     }
+}
 
-    pub(super) async fn notify(&self, omitted: Instant) {
-        let subscribers = std::mem::take(&mut *self.subscribers.lock());
+#[derive(Default)]
+pub(super) struct Subscribers(Mutex<Vec<oneshot::Sender<Instant>>>);
+
+impl Subscribers {
+    pub(super) async fn notify(&self, since: Instant) {
+        let subscribers = std::mem::take(&mut *self.0.lock());
         for subscriber in subscribers {
-            if subscriber.send(omitted).is_ok() {
+            if subscriber.send(since).is_ok() {
                 sleep(CLOSE_INTERVAL).await;
             }
         }
@@ -87,7 +134,7 @@ impl FailoverClose {
 
     pub(super) fn subscribe(&self) -> oneshot::Receiver<Instant> {
         let (sender, receiver) = oneshot::channel();
-        let mut subscribers = self.subscribers.lock();
+        let mut subscribers = self.0.lock();
         // Remove closed connections in amortized constant time.
         if subscribers.len() == subscribers.capacity() {
             subscribers.retain(|subscriber| !subscriber.is_closed());
@@ -107,39 +154,76 @@ fn close_delay(image: &MetadataImage, this_broker: BrokerId) -> Option<Duration>
     Some(if rank % 2 == 0 { METADATA_LAG } else { METADATA_LAG + STAGGER })
 }
 
-/// Decides whether one connection is closed after a silent failure.
+/// What a connection is used for, according to its requests.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+enum Usage {
+    /// Only requests that librdkafka sends to any broker, or to the controller.
+    #[default]
+    Admin,
+    Producer,
+    Consumer,
+    Other,
+}
+
+/// Decides whether one connection is closed after a failure.
 #[derive(Default)]
 pub(super) struct CloseSubscription {
-    /// `None` until the connection's first Produce or Fetch request.
+    /// `None` until the client has named its software.
     is_librdkafka: Option<bool>,
-    has_fetched: bool,
-    last_refresh: Option<Instant>,
+    usage: Usage,
+    /// The time of the last Metadata request, or of an admin client's last request.
+    last_progress: Option<Instant>,
     failure: Option<oneshot::Receiver<Instant>>,
 }
 
 impl CloseSubscription {
-    pub(super) fn on_request(&mut self, key: ApiKey, software: Option<&(Arc<str>, Arc<str>)>) {
-        match key {
-            ApiKey::Metadata => self.last_refresh = Some(Instant::now()),
-            ApiKey::Produce | ApiKey::Fetch => {
-                self.has_fetched = key == ApiKey::Fetch;
-                self.is_librdkafka
-                    .get_or_insert_with(|| software.is_some_and(|(name, version)| is_librdkafka(name, version)));
-            }
-            _ => {}
+    pub(super) fn on_request(&mut self, key: ApiKey) {
+        let usage = match key {
+            ApiKey::Produce => Usage::Producer,
+            ApiKey::Fetch => Usage::Consumer,
+            ApiKey::ApiVersions
+            | ApiKey::Metadata
+            | ApiKey::GetTelemetrySubscriptions
+            | ApiKey::PushTelemetry
+            | ApiKey::CreateTopics
+            | ApiKey::DeleteTopics
+            | ApiKey::CreatePartitions
+            | ApiKey::ElectLeaders
+            | ApiKey::CreateAcls
+            | ApiKey::DescribeAcls
+            | ApiKey::DeleteAcls
+            | ApiKey::AlterUserScramCredentials
+            | ApiKey::DescribeUserScramCredentials => self.usage,
+            _ if self.usage == Usage::Admin => Usage::Other,
+            _ => self.usage,
+        };
+        if std::mem::replace(&mut self.usage, usage) != usage {
+            self.failure = None;
+        }
+        if key == ApiKey::Metadata || usage == Usage::Admin {
+            self.last_progress = Some(Instant::now());
         }
     }
 
     /// Ready when the connection should be closed.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>, source: &FailoverClose, produced: &ProduceHistory) -> Poll<()> {
-        if self.is_librdkafka != Some(true) {
+    pub(super) fn poll(
+        &mut self,
+        cx: &mut Context<'_>,
+        source: &FailoverClose,
+        produced: &ProduceHistory,
+        software: Option<&(Arc<str>, Arc<str>)>,
+    ) -> Poll<()> {
+        self.is_librdkafka =
+            self.is_librdkafka.or_else(|| software.map(|(name, version)| is_librdkafka(name, version)));
+        if self.is_librdkafka != Some(true) || self.usage == Usage::Other {
             return Poll::Pending;
         }
+        let source = if self.usage == Usage::Admin { &source.admin } else { &source.data };
         loop {
-            let omitted = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
+            let since = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
             self.failure = None;
-            let is_stale = omitted.is_ok_and(|omitted| self.last_refresh.is_none_or(|refresh| refresh < omitted));
-            if is_stale && (self.has_fetched || produced.is_idempotent.load(Ordering::Relaxed)) {
+            let is_stale = since.is_ok_and(|since| self.last_progress.is_none_or(|progress| progress < since));
+            if is_stale && (self.usage != Usage::Producer || produced.is_idempotent.load(Ordering::Relaxed)) {
                 return Poll::Ready(());
             }
         }
