@@ -422,6 +422,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot measure the lag of {{ $value }} offsets, because their leaders do not respond"
+      # Groups in use are reported first. If no idle group has followed them, some of them may be missing.
+      - alert: RaftsmanConsumerLagTruncated
+        expr: >-
+          sum without (cause) (raftsman_consumergroup_omitted_offsets{cause!="unavailable"}) > 0
+          and max without (consumergroup) (raftsman_consumergroup_idle_seconds) < 600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits the lag of {{ $value }} offsets, probably also of groups in use: adjust the metrics.lag.* settings"
       - alert: RaftsmanClientBudgetRejects
         expr: increase(raftsman_memory_budget_rejections_total[5m]) > 0
         labels: {severity: critical}

@@ -157,3 +157,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, cause: unavailable}
             exp_annotations: {summary: "kafka-0 cannot measure the lag of 7 offsets, because their leaders do not respond"}
+
+  - name: omitted lag matters only if it may belong to groups in use
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_consumergroup_omitted_offsets{namespace="a", instance="kafka-0", cause="timeout"}', values: 7x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="billing"}', values: 0x15}
+      - {series: 'raftsman_consumergroup_omitted_offsets{namespace="a", instance="kafka-1", cause="limit"}', values: 9x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-1", consumergroup="shop"}', values: 0x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-1", consumergroup="forgotten"}', values: 600+60x15}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: RaftsmanConsumerLagTruncated, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RaftsmanConsumerLagTruncated
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "kafka-0 omits the lag of 7 offsets, probably also of groups in use: adjust the metrics.lag.* settings"}
