@@ -425,8 +425,8 @@ groups:
       # Groups in use are reported first. If no idle group has followed them, some of them may be missing.
       - alert: RaftsmanConsumerLagTruncated
         expr: >-
-          sum without (cause) (raftsman_consumergroup_omitted_offsets{cause!="unavailable"}) > 0
-          and max without (consumergroup) (raftsman_consumergroup_idle_seconds) < 600
+          sum by (job, cluster, namespace, raftsman_cluster, instance) (raftsman_consumergroup_omitted_offsets{cause!="unavailable"}) > 0
+          and max by (job, cluster, namespace, raftsman_cluster, instance) (raftsman_consumergroup_idle_seconds) < 600
         for: 15m
         labels: {severity: warning}
         annotations:
