@@ -20,8 +20,10 @@ pub use rows::{LagRows, PartitionLag};
 const BATCH_OFFSETS: usize = 10_000;
 /// No further batch starts after this time. Prometheus waits 10 s by default, and sending the page takes time too.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
-/// Replaces `TIME_LIMIT` for groups without members.
+/// Replaces `TIME_LIMIT` for groups without members, once the page has `LARGE_PAGE_OFFSETS`. It must not apply earlier,
+/// because the wait for one silent leader takes as long.
 const IDLE_TIME_LIMIT: Duration = Duration::from_secs(1);
+const LARGE_PAGE_OFFSETS: usize = 200_000;
 
 #[derive(Debug, Default)]
 pub struct LagReport {
@@ -74,17 +76,17 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     let total: usize = candidates.iter().map(|group| group.offsets).sum();
     let mut survey = LagSurvey::in_parts(total.min(capacity).div_ceil(BATCH_OFFSETS));
     let (mut report, mut batch, mut batched) = (LagReport::default(), Vec::new(), 0);
-    let (began, mut spent) = (Instant::now(), Duration::ZERO);
+    let (began, mut spent, mut reported) = (Instant::now(), Duration::ZERO, 0);
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     for Candidate { last_commit_ms, name, offsets } in candidates {
         let allowed = offsets.min(capacity);
         capacity -= allowed;
         report.omitted.over_limit += offsets - allowed;
-        let time_limit = if last_commit_ms.is_none() { TIME_LIMIT } else { IDLE_TIME_LIMIT };
-        if spent > time_limit || allowed == 0 {
+        if spent > time_limit(last_commit_ms.is_none(), reported) || allowed == 0 {
             report.omitted.late += allowed;
             continue;
         }
+        reported += allowed;
         let copy = |group: &StoredGroup| committed(state, &image, &name, group, allowed);
         for topic in state.coordinator.inspect_group(&name, copy).unwrap_or_default() {
             batched += topic.positions.len();
@@ -99,6 +101,10 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     }
     report.measure(state, &mut survey, batch).await;
     report
+}
+
+fn time_limit(has_members: bool, reported_offsets: usize) -> Duration {
+    if has_members || reported_offsets < LARGE_PAGE_OFFSETS { TIME_LIMIT } else { IDLE_TIME_LIMIT }
 }
 
 /// The groups that have selected offsets, the most important first.
@@ -181,6 +187,12 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn only_a_large_page_gives_idle_groups_less_time() {
+        let limits = [time_limit(false, 10_000), time_limit(true, 300_000), time_limit(false, 300_000)];
+        assert_eq!(limits, [TIME_LIMIT, TIME_LIMIT, IDLE_TIME_LIMIT]);
+    }
 
     #[test]
     fn every_group_is_among_the_first_lookups_and_its_partitions_take_turns() {

@@ -34,16 +34,23 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 /// A partition and the offsets to scan in it.
 type Unread = (TopicIdPartition, Range<Offset>);
 
-/// One measurement that is split into several calls to limit its memory. The calls share the time limits.
+/// One measurement that is split into several calls to limit its memory.
 pub struct LagSurvey {
     parts: u32,
+    has_begun: bool,
     /// The leaders that have failed to respond, and are not asked again.
     silent: BTreeSet<BrokerId>,
 }
 
 impl LagSurvey {
     pub fn in_parts(parts: usize) -> LagSurvey {
-        LagSurvey { parts: parts.try_into().unwrap_or(u32::MAX), silent: BTreeSet::new() }
+        LagSurvey { parts: parts.try_into().unwrap_or(u32::MAX), has_begun: false, silent: BTreeSet::new() }
+    }
+
+    /// Returns how many calls share their time limits with the next one. The first call has the groups in use, so its
+    /// time does not shrink with the number of old groups.
+    fn begin_part(&mut self) -> u32 {
+        if std::mem::replace(&mut self.has_begun, true) { self.parts } else { 1 }
     }
 }
 
@@ -57,7 +64,7 @@ impl ReplicaManager {
 
     /// Like [`consumer_lag`](Self::consumer_lag), for one part of a survey.
     pub async fn survey_lag(&self, survey: &mut LagSurvey, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
-        let parts = survey.parts;
+        let parts = survey.begin_part();
         let image = self.inner.core.image();
         let me = self.inner.core.me();
         let mut responses = vec![None; positions.len()];
@@ -176,5 +183,16 @@ impl ReplicaManager {
         let Some(partition) = self.partition(at) else { return };
         let scanned = partition.scan_lag_from_disk(&unread);
         self.inner.lag_scans.put((at, unread.start), unread.end, scanned, self.inner.core.now());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_part_of_a_survey_shares_its_time_with_no_other() {
+        let mut survey = LagSurvey::in_parts(50);
+        assert_eq!([survey.begin_part(), survey.begin_part(), survey.begin_part()], [1, 50, 50]);
     }
 }

@@ -29,9 +29,14 @@ pub(super) async fn ask(
         Ok::<_, Status>(Vec::from_iter(reply.into_inner().unread.iter().map(lag_from_pb)))
     };
     let cause = match tokio::time::timeout(TIMEOUT, request).await {
-        Ok(Ok(unread)) if unread.len() == positions.len() && unread.iter().any(Option::is_some) => return Some(unread),
-        // The address may have led to another node.
-        Ok(Ok(_)) => "it does not have the partitions".to_owned(),
+        Ok(Ok(unread)) if unread.len() == positions.len() => {
+            // The address may have led to another node.
+            if unread.iter().all(Option::is_none) {
+                replicas.lag_channels.close(leader);
+            }
+            return Some(unread);
+        }
+        Ok(Ok(unread)) => format!("it has reported {} of {} positions", unread.len(), positions.len()),
         Ok(Err(status)) => status.to_string(),
         // The connection is kept, because it fails by itself if the leader is silent.
         Err(_) => return None,

@@ -2,11 +2,12 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use raftsman_metadata::MetadataDelta;
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::{AT, Cluster, await_condition, ids};
-use crate::{Acks, AppendOrigin, ConsumerLag};
+use crate::{Acks, AppendOrigin, ConsumerLag, LagSurvey};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -66,6 +67,27 @@ fn every_broker_can_tell_what_a_consumer_has_not_read() {
     cluster.controller.elect(1, &[1]);
     await_unread(&cluster, 1, 4, (16, 3));
     await_unread(&cluster, 3, 15, (5, 2));
+}
+
+#[test]
+fn a_leader_that_lacks_one_partition_is_still_asked_for_others() {
+    let cluster = Cluster::start(2, 1);
+    cluster.controller.change_partition(|partition| {
+        partition.replicas = ids(&[1]);
+        partition.isr = ids(&[1]);
+        partition.directories = vec![DirectoryId::ZERO];
+    });
+    // Only broker 2 learns of a new partition.
+    let (before, manager) = (cluster.controller.image(), cluster.manager(2));
+    let mut image = before.clone();
+    let topic = Arc::make_mut(image.topics.get_mut(&AT.topic_id).unwrap());
+    topic.partitions.insert(1, Arc::new(cluster.controller.partition()));
+    manager.publish(&MetadataDelta::between(&before, &image), &Arc::new(image));
+    await_condition("the second part has its lag", || {
+        let mut survey = LagSurvey::in_parts(2);
+        let mut ask = |at| cluster.block_on(2, manager.survey_lag(&mut survey, vec![(at, 0)]))[0];
+        ask(TopicIdPartition { partition: 1, ..AT }).is_none() && ask(AT).is_some()
+    });
 }
 
 #[test]
