@@ -5,13 +5,22 @@
 CONVENTIONS='^(NODE_ID|BROKER_ID|NODE_ROLE|ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS|KAFKA_INITIAL_CONTROLLERS|KAFKA_REST_LISTENERS)$'
 STOCK=/usr/local/lib/raftsman/server.properties
 
+# Prints what follows the stock lines in a file, or nothing if they were changed.
+appended_lines() {
+    [ -r "$1" ] && awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' $STOCK "$1"
+}
+
 # Prints the file to read in place of $file. Scripts for Strimzi's image give paths relative to /opt/kafka.
 resolve_file() {
-    local path="$file" copy=/tmp/raftsman-without-kraft.properties
+    local path="$file" copy=/tmp/raftsman-without-stock.properties
     if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
-    # Before Kafka 4, config/server.properties had no KRaft settings, and such a script does not override them.
     case $path in *config/server.properties)
-        if grep -qsxF "$(head -n 1 $STOCK)" "$path" && [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
+        # Before 0.5.0, the file did not exist, so a script could write all of it with >>.
+        if appended_lines "$path" | grep -qE '^ *((node|broker)\.id|listeners) *='; then
+            appended_lines "$path" >$copy
+            path=$copy
+        # Before Kafka 4, it had no KRaft settings, and such a script does not override them.
+        elif grep -qsxF "$(head -n 1 $STOCK)" "$path" && [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
             { echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' $STOCK "$path"; } >$copy
             path=$copy
         fi

@@ -68,7 +68,9 @@ fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output
     let zookeeper = "for role in server broker controller; do raftsman server --check config/$role.properties; done
         bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
         --override broker.id=0 --override listeners=PLAINTEXT://:9092";
-    for (user, start) in [(ROOT, kraft), ("1001:0", zookeeper)] {
+    let appended = "echo broker.id=5 >>/opt/kafka/config/server.properties
+        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
+    for (user, start) in [(ROOT, kraft), (ROOT, appended), ("1001:0", zookeeper)] {
         let script = format!(
             "{start} >/tmp/out &
             for _ in $(seq 1200); do grep -s is-ready /tmp/out && exit; kill -0 $!; sleep 0.1; done; exit 1"
