@@ -36,7 +36,7 @@ fn run_with_process_ids(script: &str) -> String {
     script.args([&cluster.bootstrap_servers(), "orders"]);
     for id in 1..=3 {
         cluster.node(id).allow_to_end();
-        script.arg(cluster.node(id).process_id().unwrap().to_string());
+        script.arg(cluster.node(id).process_id().expect("the node runs").to_string());
     }
     succeed(script)
 }

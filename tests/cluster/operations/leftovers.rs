@@ -39,7 +39,7 @@ fn total(addresses: &[SocketAddr], prefix: &str) -> f64 {
     pages
         .lines()
         .filter(|line| line.starts_with(prefix))
-        .map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap())
+        .map(|line| line.rsplit(' ').next().expect("a value").parse::<f64>().expect("a number"))
         .sum()
 }
 

@@ -231,7 +231,7 @@ mod tests {
     fn sample(names: impl Iterator<Item = usize> + Clone) -> Sample {
         let topics = ByTopic::from([("a".into(), POINT), ("b".into(), POINT)]);
         Sample {
-            topics: names.clone().map(|name| (name.to_string().into(), POINT)).collect(),
+            topics: names.clone().map(|name| (name.to_string(), POINT)).collect(),
             groups: names.map(|name| (name.to_string(), topics.clone())).collect(),
         }
     }
