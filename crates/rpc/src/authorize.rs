@@ -152,6 +152,7 @@ mod tests {
     #[test]
     fn every_method_has_a_line() {
         let files = [
+            include_str!("../../../proto/console.proto"),
             include_str!("../../../proto/controller.proto"),
             include_str!("../../../proto/raft.proto"),
             include_str!("../../../proto/replica.proto"),

@@ -78,7 +78,7 @@ async fn grpc_methods_require_cluster_action() {
     let rejection = Status::from_header_map(routes.call(early).await.unwrap().headers()).unwrap();
     assert_eq!(rejection.code(), Code::PermissionDenied, "the stored ACLs may be stale");
     quorum.node.set_caught_up();
-    let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
+    let is_of_brokers = |path: &str| matches!(path.split('.').nth(1), Some("console" | "replica" | "schemas"));
     for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_rejected) in [("alice", true), ("bob", false)] {
             // The request body is empty, so an authorized request fails too, but not with `PermissionDenied`.
