@@ -14,10 +14,22 @@ use crate::{Acks, AppendError, AppendOrigin, DeleteRecordsError, FetchError, Iso
 
 /// Starts a cluster in which broker 1 uses the returned in-memory file system.
 fn with_memory(brokers: i32, min_insync_replicas: u32) -> (Cluster, MemoryFs) {
+    with_memory_and(brokers, min_insync_replicas, |_| {})
+}
+
+/// The journal is created in the background, and could take a fault that is meant for the next append.
+fn without_journal(brokers: i32) -> (Cluster, MemoryFs) {
+    with_memory_and(brokers, 1, |config| config.journal_bytes = 0)
+}
+
+fn with_memory_and(brokers: i32, min_insync_replicas: u32, change: fn(&mut ReplicaConfig)) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(1, Arc::new(memory.clone()) as _)].into();
     // Disable periodic checkpoints, so that the only writes are those that a test causes.
-    let configure = |config: &mut ReplicaConfig| config.checkpoint_interval = Duration::from_secs(3600);
+    let configure = move |config: &mut ReplicaConfig| {
+        config.checkpoint_interval = Duration::from_secs(3600);
+        change(config);
+    };
     (Cluster::on(brokers, min_insync_replicas, file_systems, configure), memory)
 }
 
@@ -27,10 +39,9 @@ fn fail(memory: &MemoryFs, target: FaultTarget) {
 
 #[test]
 fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
-    let (cluster, memory) = with_memory(2, 1);
+    let (cluster, memory) = without_journal(2);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     fail(&memory, FaultTarget::Sync);
-    // A background sync may fail first, and then the append itself is rejected.
     let outcome = cluster.produce(1, Acks::All, &["b"]);
     assert_eq!(outcome, Err(AppendError::Storage), "never acknowledged by a second try");
     await_condition("the replica is offline", || cluster.state(1).role == ReplicaRole::Idle);
@@ -55,7 +66,7 @@ fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
 
 #[test]
 fn a_failed_write_returns_a_storage_error() {
-    let (cluster, memory) = with_memory(1, 1);
+    let (cluster, memory) = without_journal(1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     fail(&memory, FaultTarget::Write);
     assert_eq!(cluster.produce(1, Acks::All, &["b"]), Err(AppendError::Storage));
