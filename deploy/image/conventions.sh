@@ -16,7 +16,7 @@ resolve_file() {
     if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
     case $path in *config/server.properties)
         # Before 0.5.0, the file did not exist, so a script could write all of it with >>.
-        if appended_lines "$path" | grep -qE '^ *((node|broker)\.id|listeners) *='; then
+        if [ -n "$(appended_lines "$path")" ]; then
             appended_lines "$path" >$copy
             path=$copy
         # Before Kafka 4, it had no KRaft settings, and such a script does not override them.

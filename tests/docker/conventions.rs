@@ -70,7 +70,11 @@ fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output
         --override broker.id=0 --override listeners=PLAINTEXT://:9092";
     let appended = "echo broker.id=5 >>/opt/kafka/config/server.properties
         /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
-    for (user, start) in [(ROOT, kraft), (ROOT, appended), ("1001:0", zookeeper)] {
+    // The stock `log.dirs` would override `log.dir`, and is made unusable.
+    let own_directory = "rm -rf /tmp/kraft-combined-logs; touch /tmp/kraft-combined-logs
+        echo log.dir=/tmp/own >>/opt/kafka/config/server.properties
+        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
+    for (user, start) in [(ROOT, kraft), (ROOT, appended), (ROOT, own_directory), ("1001:0", zookeeper)] {
         let script = format!(
             "{start} >/tmp/out &
             for _ in $(seq 1200); do grep -s is-ready /tmp/out && exit; kill -0 $!; sleep 0.1; done; exit 1"
