@@ -242,17 +242,13 @@ groups:
           min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) >= 600
           unless max_over_time(raftsman:group:used[1d]) - min_over_time(raftsman:group:used[1d]) >= 1800
       - alert: RaftsmanConsumerBehind
-        expr: >-
-          max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
-          unless on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman:group:abandoned
+        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
       - alert: RaftsmanConsumerOutOfRange
-        expr: >-
-          max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
-          unless on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman:group:abandoned
+        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
