@@ -1,4 +1,5 @@
-# Alerts for Prometheus. docs/metrics.md explains the metrics, and tests/cluster/alerts has test cases for each alert.
+# Alerts for Prometheus. Each has an entry in docs/runbook.md, which the command in its runbook annotation prints, and
+# test cases in tests/cluster/alerts. `raftsman docs metrics` explains the metrics.
 #
 # Nodes belong to one cluster if they agree in the cluster ID that they report, and in the optional scrape label
 # raftsman_cluster. Alerts that need a view of the whole cluster decide by these two labels. A node whose ID is unknown
@@ -32,6 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of the cluster can be scraped"
+          runbook: raftsman docs RaftsmanClusterDown
       # A cluster is not missing if one of its targets remains with another raftsman_cluster or cluster ID.
       - alert: RaftsmanClusterMissing
         expr: >-
@@ -48,12 +50,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"
+          runbook: raftsman docs RaftsmanClusterMissing
       - alert: RaftsmanNoTargets
         expr: absent(raftsman:node)
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus has no Raftsman targets: check the scrape configuration or the PodMonitor's labels"
+          runbook: raftsman docs RaftsmanNoTargets
       # Compares the targets with the registered brokers, and with the controllers of an hour ago. Targets that are
       # down or not ready report no role and have their own alerts, so they count as present.
       - alert: RaftsmanNodeMissing
@@ -79,18 +83,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"
+          runbook: raftsman docs RaftsmanNodeMissing
       - alert: RaftsmanNodeDown
         expr: up == 0 and ignoring (raftsman_cluster_id) raftsman:node
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
+          runbook: raftsman docs RaftsmanNodeDown
       - alert: RaftsmanNotReady
         expr: raftsman_node_ready == 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
+          runbook: raftsman docs RaftsmanNotReady
       # The node.id of each active controller, which shows whether two targets are the same node.
       - record: raftsman:controller:id
         expr: >-
@@ -139,6 +146,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ if gt $value 1.0 }}Several controllers are active: run raftsman health{{ else }}There is no active controller: topics cannot be changed, and leaders that die are not replaced{{ end }}"
+          runbook: raftsman docs RaftsmanNoController
       # Either clusters share an ID and hide each other's outages, or the nodes of a named cluster have formed two.
       - alert: RaftsmanSeveralControllers
         expr: >-
@@ -153,24 +161,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster"
+          runbook: raftsman docs RaftsmanSeveralControllers
       - alert: RaftsmanPartitionsOffline
         expr: max by (job, cluster, namespace, raftsman_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader: they can be neither written nor read"
+          runbook: raftsman docs RaftsmanPartitionsOffline
       - alert: RaftsmanTooFewInSync
         expr: sum by (job, cluster, namespace, raftsman_cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all fail"
+          runbook: raftsman docs RaftsmanTooFewInSync
       - alert: RaftsmanUnderReplicated
         expr: sum by (job, cluster, namespace, raftsman_cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
+          runbook: raftsman docs RaftsmanUnderReplicated
       # increase() misses an election between a controller's startup and its first scrape.
       - alert: RaftsmanUncleanLeaderElection
         expr: >-
@@ -181,16 +193,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions"
+          runbook: raftsman docs RaftsmanUncleanLeaderElection
       - alert: RaftsmanCertificateExpiring  # lower both thresholds for short-lived certificates
         expr: raftsman_certificate_expiry_time_seconds - time() < 14 * 86400 >= 86400
         labels: {severity: warning}
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook: raftsman docs RaftsmanCertificateExpiring
       - alert: RaftsmanCertificateExpiryImminent
         expr: raftsman_certificate_expiry_time_seconds - time() < 86400
         labels: {severity: critical}
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has expired or expires within a day"
+          runbook: raftsman docs RaftsmanCertificateExpiryImminent
       - alert: RaftsmanBrokerDemoted  # release 0.3.0 reports only the second metric
         expr: >-
           label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
@@ -199,40 +214,47 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} is demoted ({{ $labels.cause }}): other brokers lead its partitions, and it has left the ISRs that can spare it"
+          runbook: raftsman docs RaftsmanBrokerDemoted
       - alert: RaftsmanMaintenanceForgotten
         expr: max by (job, cluster, namespace, raftsman_cluster, broker) (max_over_time(raftsman_broker_demoted{cause="maintenance"}[2m])) > 0
         for: 4h
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.broker }} has been in maintenance for four hours: if the work is done, run raftsman maintenance stop {{ $labels.broker }}"
+          runbook: raftsman docs RaftsmanMaintenanceForgotten
       - alert: RaftsmanBrokerLinkBroken
         expr: max by (job, cluster, namespace, raftsman_cluster) (raftsman_broken_broker_links) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Running brokers cannot reach each other: raftsman health names the links"
+          runbook: raftsman docs RaftsmanBrokerLinkBroken
       - alert: RaftsmanDirectoryFailed
         expr: raftsman_log_directory_offline == 1
         labels: {severity: critical}
         annotations:
           summary: "Log directory {{ $labels.directory }} of {{ $labels.instance }} has failed"
+          runbook: raftsman docs RaftsmanDirectoryFailed
       - alert: RaftsmanDiskFull
         expr: raftsman_log_directory_full == 1
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.directory }} of {{ $labels.instance }} is full: produce requests are rejected"
+          runbook: raftsman docs RaftsmanDiskFull
       - alert: RaftsmanDiskFillsUp
         expr: raftsman_log_directory_free_bytes < 2e9 or predict_linear(raftsman_log_directory_free_bytes[6h], 86400) < 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.directory }} of {{ $labels.instance }} will be full within a day"
+          runbook: raftsman docs RaftsmanDiskFillsUp
       - alert: RaftsmanFlushesSlow
         expr: histogram_quantile(0.99, sum by (job, cluster, namespace, raftsman_cluster, le, instance, directory) (rate(kafka_log_logflushstats_logflushrateandtimems_bucket[5m]))) > 500
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Flushes to {{ $labels.directory }} of {{ $labels.instance }} take {{ $value }} ms"
+          runbook: raftsman docs RaftsmanFlushesSlow
       # When a group last had members or committed, as long as that is recent.
       - record: raftsman:group:used
         expr: time() - (min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) < 600)
@@ -247,18 +269,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          runbook: raftsman docs RaftsmanConsumerBehind
       - alert: RaftsmanConsumerOutOfRange
         expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
+          runbook: raftsman docs RaftsmanConsumerOutOfRange
       - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
         expr: max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A job of group {{ $labels.group }} in {{ $labels.topic }} has been due for {{ $value | humanizeDuration }}: check the workers"
+          runbook: raftsman docs RaftsmanQueueBehind
       - alert: RaftsmanQueueBacklogGrows
         expr: >-
           sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000
@@ -267,18 +292,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backlog of group {{ $labels.group }} in {{ $labels.topic }} keeps growing: add workers"
+          runbook: raftsman docs RaftsmanQueueBacklogGrows
       - alert: RaftsmanQueueAtLimit
         expr: max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_waiting_limit_reached and raftsman_share_oldest_due_age_seconds > 60) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Too many jobs of group {{ $labels.group }} in {{ $labels.topic }} wait, so due jobs are late: raftsman health shows the remedy"
+          runbook: raftsman docs RaftsmanQueueAtLimit
       - alert: RaftsmanDeadLettersBlocked
         expr: sum by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_pending_dead_letters) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} cannot be written to the dead-letter topic: raftsman health shows the cause"
+          runbook: raftsman docs RaftsmanDeadLettersBlocked
       # increase() misses a counter that is above 0 at its first scrape, as with a new group or a new partition leader.
       - alert: RaftsmanJobsAbandoned
         expr: >-
@@ -290,27 +318,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} were given up without dead letters: the broker's log has their offsets"
+          runbook: raftsman docs RaftsmanJobsAbandoned
       - alert: RaftsmanJobsDeleted
         expr: increase(raftsman_share_waiting_records_removed_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Retention or DeleteRecords removed unfinished jobs on {{ $labels.instance }}: the broker's log names the group"
+          runbook: raftsman docs RaftsmanJobsDeleted
       - alert: RaftsmanTransactionHangs  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_transactions_oldest_seconds > 1000
         labels: {severity: warning}
         annotations:
           summary: "A transaction on {{ $labels.instance }} is stuck and blocks read_committed consumers"
+          runbook: raftsman docs RaftsmanTransactionHangs
       - alert: RaftsmanLinkFailed
         expr: sum by (job, cluster, namespace, raftsman_cluster, link, topic) (raftsman_link_failed_partitions) > 0
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has stopped copying {{ $labels.topic }}: raftsman link describe shows the remedy"
+          runbook: raftsman docs RaftsmanLinkFailed
       - alert: RaftsmanLinkIncomplete
         expr: raftsman_link_problems != 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause"
+          runbook: raftsman docs RaftsmanLinkIncomplete
       - alert: RaftsmanLinkSourceUnavailable
         expr: >-
           max by (job, cluster, namespace, raftsman_cluster, link) (raftsman_link_last_response_age_seconds
@@ -319,6 +352,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has been unable to fetch from its source for {{ $value | humanizeDuration }}"
+          runbook: raftsman docs RaftsmanLinkSourceUnavailable
       - alert: RaftsmanLinkCannotWrite
         expr: >-
           sum by (job, cluster, namespace, raftsman_cluster, link, topic) (raftsman_link_partitions{state="unavailable"}) > 0
@@ -327,97 +361,114 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} cannot copy {{ $labels.topic }}: raftsman link describe shows the cause"
+          runbook: raftsman docs RaftsmanLinkCannotWrite
       - alert: RaftsmanLinkOffsetsOld
         expr: raftsman_link_last_sync_age_seconds > 300
         labels: {severity: warning}
         annotations:
           summary: "Link {{ $labels.link }} has not copied group offsets or new topics for {{ $value | humanizeDuration }}"
+          runbook: raftsman docs RaftsmanLinkOffsetsOld
       - alert: RaftsmanLinkLagGrows
         expr: min_over_time(raftsman_link_lag_offsets[15m]) > max_over_time(raftsman_link_lag_offsets[15m] offset 30m)
         labels: {severity: warning}
         annotations:
           summary: "Link {{ $labels.link }} copies {{ $labels.topic }} more slowly than the source receives records"
+          runbook: raftsman docs RaftsmanLinkLagGrows
       - alert: RaftsmanDeletionSuspended
         expr: max by (job, cluster, namespace, raftsman_cluster, cause) (raftsman_deletion_suspended) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Retention and compaction are suspended ({{ $labels.cause }}), so disks fill up: raftsman health says what to do"
+          runbook: raftsman docs RaftsmanDeletionSuspended
       - alert: RaftsmanCompactionFails
         expr: raftsman_log_cleaner_uncleanable_partitions > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions: check its disk space and its log"
+          runbook: raftsman docs RaftsmanCompactionFails
       - alert: RaftsmanCompactionBacklogGrows
         expr: min_over_time(raftsman_log_cleaner_backlog_bytes[1h]) > max_over_time(raftsman_log_cleaner_backlog_bytes[1h] offset 2h)
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "Compaction on {{ $labels.instance }} is falling behind: check log.cleaner.threads and log.cleaner.io.max.bytes.per.second"
+          runbook: raftsman docs RaftsmanCompactionBacklogGrows
       - alert: RaftsmanRecordsUnrecoverable
         expr: raftsman_corrupt_ranges{state="unrecoverable"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has corrupt records of which no intact copy exists: raftsman health names them"
+          runbook: raftsman docs RaftsmanRecordsUnrecoverable
       - alert: RaftsmanRepairStuck
         expr: raftsman_corrupt_ranges{state="repairing"} > 0
         for: 15m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot repair corrupt records: raftsman health says why"
+          runbook: raftsman docs RaftsmanRepairStuck
       - alert: RaftsmanCorruptionFound
         expr: increase(raftsman_corrupt_segments_total[1d]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found corrupt records within the last day: check its disks"
+          runbook: raftsman docs RaftsmanCorruptionFound
       - alert: RaftsmanScrubOverdue
         expr: raftsman_scrub_overdue > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} is not scrubbed in time: raise log.scrub.max.bytes.per.second"
+          runbook: raftsman docs RaftsmanScrubOverdue
       - alert: RaftsmanBackupOld
         expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The last backup is {{ $value | humanizeDuration }} old: the log of {{ $labels.instance }} says why"
+          runbook: raftsman docs RaftsmanBackupOld
       - alert: RaftsmanBucketFails
         expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[5m]) + increase(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps failing to read from or write to object storage: its log has the reason"
+          runbook: raftsman docs RaftsmanBucketFails
       - alert: RaftsmanCopyingLags  # A busy topic always has some lag, so this looks for one that stands still or grows.
         expr: min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m]) > 0 >= max_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m] offset 15m)
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }}B of {{ $labels.topic }} on {{ $labels.instance }} await upload to object storage and cannot be removed from local disk"
+          runbook: raftsman docs RaftsmanCopyingLags
       - alert: RaftsmanTransactionHoldsUpCopying  # transaction.max.timeout.ms is 900 seconds
         expr: raftsman_remote_copy_waits_for_transaction == 1 and changes(raftsman_remote_end_offset[20m]) == 0
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: "An open transaction keeps {{ $labels.topic }}-{{ $labels.partition }} from being copied: see kafka-transactions find-hanging"
+          runbook: raftsman docs RaftsmanTransactionHoldsUpCopying
       - alert: RaftsmanClientBudgetFills
         expr: raftsman_memory_budget_used_bytes{budget=~"transactional_ids|groups|offsets"} / raftsman_memory_budget_bytes > 0.75
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.budget }} budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: raftsman health names the client"
+          runbook: raftsman docs RaftsmanClientBudgetFills
       - alert: RaftsmanClientBudgetLacksReserve
         expr: raftsman_memory_budget_failover_ratio > 0.75 unless raftsman_memory_budget_used_bytes / raftsman_memory_budget_bytes > 0.75
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "If another broker stops, the {{ $labels.budget }} budget of {{ $labels.instance }} will be {{ $value | humanizePercentage }} full: see raftsman health"
+          runbook: raftsman docs RaftsmanClientBudgetLacksReserve
       - alert: RaftsmanConsumerLagOmitted
         expr: raftsman_consumergroup_omitted_offsets{cause="unavailable"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot measure the lag of {{ $value }} offsets, because their leaders do not respond"
+          runbook: raftsman docs RaftsmanConsumerLagOmitted
       # Groups in use are reported first. If no idle group has followed them, some of them may be missing.
       - alert: RaftsmanConsumerLagTruncated
         expr: >-
@@ -427,25 +478,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} omits the lag of {{ $value }} offsets, probably also of groups in use: adjust the metrics.lag.* settings"
+          runbook: raftsman docs RaftsmanConsumerLagTruncated
       - alert: RaftsmanClientBudgetRejects
         expr: increase(raftsman_memory_budget_rejections_total[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects new {{ $labels.budget }}: raftsman health names the client and the setting"
+          runbook: raftsman docs RaftsmanClientBudgetRejects
       - alert: RaftsmanEstablishedProducersEvicted
         expr: increase(raftsman_established_producers_evicted_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} evicts recently active producers, whose retries can be written twice: raise producer.ids.max.bytes"
+          runbook: raftsman docs RaftsmanEstablishedProducersEvicted
       - alert: RaftsmanPartitionBudgetFills
         expr: raftsman_partition_budget_used_bytes / raftsman_partition_budget_bytes > 0.75
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
+          runbook: raftsman docs RaftsmanPartitionBudgetFills
       - alert: RaftsmanFilesRunOut
         expr: process_open_fds / process_max_fds > 0.9 and raftsman_node_ready
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is close to its file descriptor limit"
+          runbook: raftsman docs RaftsmanFilesRunOut

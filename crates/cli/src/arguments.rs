@@ -84,6 +84,8 @@ pub enum Command {
     KafkaServerStart(crate::server_process::ServerStartArguments),
     /// Stop the nodes on this machine, as kafka-server-stop.sh does.
     KafkaServerStop(crate::server_process::ServerStopArguments),
+    /// Read or search the manual, or look up what to do about an alert.
+    Docs(crate::docs::Arguments),
     /// Print a shell completion script.
     Completion(crate::manual::CompletionArguments),
     /// Print the man page.

@@ -9,7 +9,7 @@ use raftsman_settings::syntax::similar;
 const TASKS: [(&str, &[&str]); 5] = [
     ("Everyday work", &["topics", "produce", "consume", "groups", "queues", "schemas", "apply", "export"]),
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
-    ("Operate and migrate", &["health", "maintenance", "balance", "verify", "link", "takeover"]),
+    ("Operate and migrate", &["health", "docs", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quarantine", "quorum", "resume-deletion", "skip-corrupt"]),
     ("Set up the command line", &["profile", "completion"]),
 ];
@@ -29,7 +29,7 @@ Raftsman's commands connect to -b HOST:PORT, else KAFKA_BOOTSTRAP_SERVERS,
 else the selected profile, else 127.0.0.1:9092."#;
 
 /// What people know from other tools, and the command for it.
-const GUESSES: [(&[&str], &str); 15] = [
+const GUESSES: [(&[&str], &str); 16] = [
     (&["status", "info", "check", "ping", "brokers", "nodes"], "health"),
     (&["version"], "--version"),
     (&["start", "run", "up", "dev"], "cluster"),
@@ -44,6 +44,7 @@ const GUESSES: [(&[&str], &str); 15] = [
     (&["context", "login"], "profile"),
     (&["user", "users", "quotas"], "kafka-configs"),
     (&["rebalance", "drain", "decommission"], "balance"),
+    (&["man", "runbook", "alert", "alerts", "troubleshoot"], "docs"),
     (&["backup"], "restore"),
 ];
 

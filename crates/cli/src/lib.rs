@@ -7,6 +7,7 @@ mod arguments;
 mod balance;
 mod cluster;
 mod demo;
+mod docs;
 mod extra_words;
 mod health;
 mod help;
@@ -43,14 +44,15 @@ use raftsman_tools::output::complain;
 use raftsman_tools::short;
 
 use crate::arguments::{Arguments, Command};
+pub use crate::docs::Page;
 
-/// Runs the command in the arguments of this process.
-pub fn main() -> ExitCode {
+/// Runs the command in the arguments of this process. `pages` is the manual.
+pub fn main(pages: &[Page]) -> ExitCode {
     raftsman_server::end_process_at_panics();
-    start(&invocation::words(std::env::args_os()))
+    start(&invocation::words(std::env::args_os()), pages)
 }
 
-fn start(words: &[OsString]) -> ExitCode {
+fn start(words: &[OsString], pages: &[Page]) -> ExitCode {
     let matches = help::with_overview(extra_words::allow(Arguments::command())).try_get_matches_from(words);
     match matches.as_ref().map_or(Ok(None), extra_words::check) {
         Ok(warning) => warning.iter().for_each(|warning| complain!("{warning}")),
@@ -63,7 +65,7 @@ fn start(words: &[OsString]) -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return invocation::reject(&error, words),
     };
-    match run(arguments) {
+    match run(arguments, pages) {
         Ok(code) => code,
         Err(Failure::OutputClosed) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -73,7 +75,7 @@ fn start(words: &[OsString]) -> ExitCode {
     }
 }
 
-fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure> {
+fn run(Arguments { log_level, command }: Arguments, pages: &[Page]) -> Result<ExitCode, Failure> {
     let log_level = log_level.as_deref();
     // The first process of a container has no default signal actions.
     if std::process::id() == 1 {
@@ -89,7 +91,8 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Secure(command) => secure::run(&command),
         Command::Takeover(command) => takeover::run(&command, log_level),
         Command::Link(command) => link::run(&command),
-        Command::Health(command) => health::run(&command),
+        Command::Health(command) => health::run(&command, pages),
+        Command::Docs(command) => docs::run(&command, pages),
         Command::Balance(command) => balance::run(&command),
         Command::Topics(command) => topics::run(&command),
         Command::Produce(command) => short::produce::run(&command),
@@ -115,7 +118,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Completion(command) => manual::completion(&command, Arguments::command()),
         Command::Manual => manual::manual(&Arguments::command()),
         Command::KafkaRunClass(command) => {
-            Ok(start(&invocation::words(invocation::of_class(&command.words)?.into_iter())))
+            Ok(start(&invocation::words(invocation::of_class(&command.words)?.into_iter()), pages))
         }
     }
 }

@@ -75,12 +75,12 @@ pub fn with_own_users(
             tracing::warn!(
                 target: LOGGER,
                 "nodes do not authenticate on listener {listener}, so any client that reaches it may act as a node, \
-                 and so bypass all ACLs: give it SASL or client certificates (docs/security.md)"
+                 and so bypass all ACLs: give it SASL or client certificates (see `raftsman docs security`)"
             );
         } else if !authorizer.only_logs {
             return Err(ConfigError::Contradiction(format!(
                 "nodes do not authenticate on listener {listener}, so the authorizer would deny them as {principal}: \
-                 give it SASL or client certificates in listener.security.protocol.map (docs/security.md), or, if \
+                 give it SASL or client certificates in listener.security.protocol.map (see `raftsman docs security`), or, if \
                  only nodes can reach the listeners without authentication, add {principal} to super.users"
             )));
         }

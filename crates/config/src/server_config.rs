@@ -153,7 +153,7 @@ impl ServerConfig {
             warnings.push(Warning::Assumed(format!(
                 "unauthenticated listeners on a node that otherwise requires authentication: {}; every client that \
                  reaches them is User:ANONYMOUS. Map them to SASL_SSL in listener.security.protocol.map, or restrict \
-                 who can reach them (docs/security.md)",
+                 who can reach them (see `raftsman docs security`)",
                 names(&found).join(", ")
             )));
         }

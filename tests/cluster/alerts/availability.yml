@@ -14,17 +14,17 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster: a}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
       - {eval_time: 5m, alertname: RaftsmanNodeDown, exp_alerts: []}
       - eval_time: 6m
         alertname: RaftsmanNodeDown
         exp_alerts:
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 is unreachable"}
+            exp_annotations: {summary: "kafka-0 is unreachable", runbook: raftsman docs RaftsmanNodeDown}
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a, instance: kafka-1}
-            exp_annotations: {summary: "kafka-1 is unreachable"}
+            exp_annotations: {summary: "kafka-1 is unreachable", runbook: raftsman docs RaftsmanNodeDown}
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: b, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 is unreachable"}
+            exp_annotations: {summary: "kafka-0 is unreachable", runbook: raftsman docs RaftsmanNodeDown}
       - {eval_time: 10m, alertname: RaftsmanClusterMissing, exp_alerts: []}
 
   - name: a cluster with another job name is down
@@ -37,12 +37,12 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: kafka}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
       - eval_time: 20m
         alertname: RaftsmanNodeDown
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 is unreachable"}
+            exp_annotations: {summary: "kafka-0 is unreachable", runbook: raftsman docs RaftsmanNodeDown}
       - {eval_time: 20m, alertname: RaftsmanClusterMissing, exp_alerts: []}
       - {eval_time: 20m, alertname: RaftsmanNoTargets, exp_alerts: []}
 
@@ -59,12 +59,12 @@ tests:
         alertname: RaftsmanClusterMissing
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, namespace: a, raftsman_cluster: a}
-            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
+            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day", runbook: raftsman docs RaftsmanClusterMissing}
       - eval_time: 2h
         alertname: RaftsmanClusterMissing
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, namespace: a, raftsman_cluster: a}
-            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
+            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day", runbook: raftsman docs RaftsmanClusterMissing}
       - {eval_time: 2h, alertname: RaftsmanNoTargets, exp_alerts: []}
 
   - name: all pods are gone, and another namespace has pods of the same names
@@ -81,7 +81,7 @@ tests:
         alertname: RaftsmanClusterMissing
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, namespace: a, raftsman_cluster_id: A}
-            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
+            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day", runbook: raftsman docs RaftsmanClusterMissing}
 
   - name: only another product is scraped
     interval: 1m
@@ -93,7 +93,7 @@ tests:
         alertname: RaftsmanNoTargets
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "Prometheus has no Raftsman targets: check the scrape configuration or the PodMonitor's labels"}
+            exp_annotations: {summary: "Prometheus has no Raftsman targets: check the scrape configuration or the PodMonitor's labels", runbook: raftsman docs RaftsmanNoTargets}
 
   - name: a registered broker has no target, and in another cluster its target is down
     interval: 1m
@@ -116,7 +116,7 @@ tests:
         alertname: RaftsmanNodeMissing
         exp_alerts:
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a}
-            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
+            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running", runbook: raftsman docs RaftsmanNodeMissing}
 
   - name: a dedicated controller has lost its target, and in another cluster it is starting
     interval: 1m
@@ -136,7 +136,7 @@ tests:
         alertname: RaftsmanNodeMissing
         exp_alerts:
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a}
-            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
+            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running", runbook: raftsman docs RaftsmanNodeMissing}
 
   - name: a node is not ready
     interval: 1m
@@ -149,7 +149,7 @@ tests:
         alertname: RaftsmanNotReady
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 is running but not ready: see its log for the cause"}
+            exp_annotations: {summary: "kafka-0 is running but not ready: see its log for the cause", runbook: raftsman docs RaftsmanNotReady}
 
   - name: one cluster has no active controller, which the other's does not hide
     interval: 1m
@@ -162,7 +162,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, raftsman_cluster: a}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: all dedicated controllers are down, and the brokers respond
     interval: 1m
@@ -176,7 +176,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: only the brokers of a cluster are scraped
     interval: 1m
@@ -196,7 +196,7 @@ tests:
         alertname: RaftsmanPartitionsOffline
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a}
-            exp_annotations: {summary: "3 partitions have no leader: they can be neither written nor read"}
+            exp_annotations: {summary: "3 partitions have no leader: they can be neither written nor read", runbook: raftsman docs RaftsmanPartitionsOffline}
 
   - name: partitions are below min.insync.replicas
     interval: 1m
@@ -210,7 +210,7 @@ tests:
         alertname: RaftsmanTooFewInSync
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a}
-            exp_annotations: {summary: "5 partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all fail"}
+            exp_annotations: {summary: "5 partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all fail", runbook: raftsman docs RaftsmanTooFewInSync}
 
   - name: partitions stay under-replicated
     interval: 1m
@@ -223,7 +223,7 @@ tests:
         alertname: RaftsmanUnderReplicated
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a}
-            exp_annotations: {summary: "3 partitions are under-replicated"}
+            exp_annotations: {summary: "3 partitions are under-replicated", runbook: raftsman docs RaftsmanUnderReplicated}
 
   - name: an unclean election, and in another cluster an old one
     interval: 1m
@@ -238,7 +238,7 @@ tests:
         alertname: RaftsmanUncleanLeaderElection
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a}
-            exp_annotations: {summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions"}
+            exp_annotations: {summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions", runbook: raftsman docs RaftsmanUncleanLeaderElection}
       - {eval_time: 70m, alertname: RaftsmanUncleanLeaderElection, exp_alerts: []}
 
   - name: an unclean election before the controller's first scrape
@@ -251,7 +251,7 @@ tests:
         alertname: RaftsmanUncleanLeaderElection
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a}
-            exp_annotations: {summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions"}
+            exp_annotations: {summary: "An unclean leader election may have lost acknowledged records: the controller's log names the partitions", runbook: raftsman docs RaftsmanUncleanLeaderElection}
       - {eval_time: 70m, alertname: RaftsmanUncleanLeaderElection, exp_alerts: []}
 
   - name: a certificate has 14 days and 5 minutes left, and another is renewed
@@ -265,7 +265,7 @@ tests:
         alertname: RaftsmanCertificateExpiring
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, listener: CLIENTS}
-            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 expires in 13d 23h 0m 0s"}
+            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 expires in 13d 23h 0m 0s", runbook: raftsman docs RaftsmanCertificateExpiring}
       - {eval_time: 65m, alertname: RaftsmanCertificateExpiryImminent, exp_alerts: []}
 
   - name: a certificate has a day and 5 minutes left, and another has expired
@@ -279,9 +279,9 @@ tests:
         alertname: RaftsmanCertificateExpiryImminent
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, listener: CLIENTS}
-            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 has expired or expires within a day"}
+            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 has expired or expires within a day", runbook: raftsman docs RaftsmanCertificateExpiryImminent}
           - exp_labels: {severity: critical, namespace: b, instance: kafka-0, listener: CLIENTS}
-            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 has expired or expires within a day"}
+            exp_annotations: {summary: "The certificate of listener CLIENTS on kafka-0 has expired or expires within a day", runbook: raftsman docs RaftsmanCertificateExpiryImminent}
       - {eval_time: 6m, alertname: RaftsmanCertificateExpiring, exp_alerts: []}
 
   - name: a broker is demoted, and another is in maintenance
@@ -296,7 +296,7 @@ tests:
         alertname: RaftsmanBrokerDemoted
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, broker: "1", cause: disk, resource: disk}
-            exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it"}
+            exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it", runbook: raftsman docs RaftsmanBrokerDemoted}
 
   - name: a maintenance is forgotten, and outlasts a controller failover
     interval: 1m
@@ -310,7 +310,7 @@ tests:
         alertname: RaftsmanMaintenanceForgotten
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, broker: "2"}
-            exp_annotations: {summary: "Node 2 has been in maintenance for four hours: if the work is done, run raftsman maintenance stop 2"}
+            exp_annotations: {summary: "Node 2 has been in maintenance for four hours: if the work is done, run raftsman maintenance stop 2", runbook: raftsman docs RaftsmanMaintenanceForgotten}
 
   - name: a controller of release 0.3.0 has demoted a broker
     interval: 1m
@@ -321,7 +321,7 @@ tests:
         alertname: RaftsmanBrokerDemoted
         exp_alerts:
           - exp_labels: {severity: warning, broker: "1", cause: disk, resource: disk}
-            exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it"}
+            exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it", runbook: raftsman docs RaftsmanBrokerDemoted}
 
   - name: brokers cannot reach each other
     interval: 1m
@@ -334,4 +334,4 @@ tests:
         alertname: RaftsmanBrokerLinkBroken
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a}
-            exp_annotations: {summary: "Running brokers cannot reach each other: raftsman health names the links"}
+            exp_annotations: {summary: "Running brokers cannot reach each other: raftsman health names the links", runbook: raftsman docs RaftsmanBrokerLinkBroken}

@@ -12,7 +12,7 @@ tests:
         alertname: RaftsmanConsumerBehind
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
-            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders"}
+            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
 
   - name: an offset is out of range
     interval: 1m
@@ -25,7 +25,7 @@ tests:
         alertname: RaftsmanConsumerOutOfRange
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
-            exp_annotations: {summary: "The offset of group billing in orders is out of range, so it may have missed records: see raftsman groups describe"}
+            exp_annotations: {summary: "The offset of group billing in orders is out of range, so it may have missed records: see raftsman groups describe", runbook: raftsman docs RaftsmanConsumerOutOfRange}
 
   - name: a transaction outlasts the longest timeout
     interval: 1m
@@ -38,7 +38,7 @@ tests:
         alertname: RaftsmanTransactionHangs
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "A transaction on kafka-0 is stuck and blocks read_committed consumers"}
+            exp_annotations: {summary: "A transaction on kafka-0 is stuck and blocks read_committed consumers", runbook: raftsman docs RaftsmanTransactionHangs}
 
   - name: a budget for client state fills, and a full cache is normal
     interval: 1m
@@ -57,7 +57,7 @@ tests:
         alertname: RaftsmanClientBudgetFills
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, budget: groups}
-            exp_annotations: {summary: "The groups budget of kafka-0 is 80% full: raftsman health names the client"}
+            exp_annotations: {summary: "The groups budget of kafka-0 is 80% full: raftsman health names the client", runbook: raftsman docs RaftsmanClientBudgetFills}
 
   - name: a budget rejects requests for a while
     interval: 1m
@@ -70,7 +70,7 @@ tests:
         alertname: RaftsmanClientBudgetRejects
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, budget: offsets}
-            exp_annotations: {summary: "kafka-0 rejects new offsets: raftsman health names the client and the setting"}
+            exp_annotations: {summary: "kafka-0 rejects new offsets: raftsman health names the client and the setting", runbook: raftsman docs RaftsmanClientBudgetRejects}
       - {eval_time: 11m, alertname: RaftsmanClientBudgetRejects, exp_alerts: []}
 
   - name: recently active producers are evicted, and elsewhere only idle ones
@@ -85,7 +85,7 @@ tests:
         alertname: RaftsmanEstablishedProducersEvicted
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 evicts recently active producers, whose retries can be written twice: raise producer.ids.max.bytes"}
+            exp_annotations: {summary: "kafka-0 evicts recently active producers, whose retries can be written twice: raise producer.ids.max.bytes", runbook: raftsman docs RaftsmanEstablishedProducersEvicted}
 
   - name: the partition budget fills
     interval: 1m
@@ -100,7 +100,7 @@ tests:
         alertname: RaftsmanPartitionBudgetFills
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "The partition budget of kafka-0 is 80% full: delete topics, or raise partitions.max.bytes"}
+            exp_annotations: {summary: "The partition budget of kafka-0 is 80% full: delete topics, or raise partitions.max.bytes", runbook: raftsman docs RaftsmanPartitionBudgetFills}
 
   - name: file descriptors run out
     interval: 1m
@@ -117,7 +117,7 @@ tests:
         alertname: RaftsmanFilesRunOut
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 is close to its file descriptor limit"}
+            exp_annotations: {summary: "kafka-0 is close to its file descriptor limit", runbook: raftsman docs RaftsmanFilesRunOut}
 
   - name: idle groups alert, and throwaway and forgotten ones are marked as abandoned
     interval: 1m
@@ -140,16 +140,16 @@ tests:
         alertname: RaftsmanConsumerOutOfRange
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, consumergroup: forgotten, topic: orders}
-            exp_annotations: {summary: "The offset of group forgotten in orders is out of range, so it may have missed records: see raftsman groups describe"}
+            exp_annotations: {summary: "The offset of group forgotten in orders is out of range, so it may have missed records: see raftsman groups describe", runbook: raftsman docs RaftsmanConsumerOutOfRange}
       - eval_time: 70m
         alertname: RaftsmanConsumerBehind
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
-            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders"}
+            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
           - exp_labels: {severity: warning, namespace: a, consumergroup: throwaway, topic: orders}
-            exp_annotations: {summary: "Consumer lag: group throwaway is 15m 0s behind in orders"}
+            exp_annotations: {summary: "Consumer lag: group throwaway is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
           - exp_labels: {severity: warning, namespace: a, consumergroup: forgotten, topic: orders}
-            exp_annotations: {summary: "Consumer lag: group forgotten is 15m 0s behind in orders"}
+            exp_annotations: {summary: "Consumer lag: group forgotten is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
 
   - name: a budget has no room for a failover, and lag is missing
     interval: 1m
@@ -164,13 +164,13 @@ tests:
         alertname: RaftsmanClientBudgetLacksReserve
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, budget: groups}
-            exp_annotations: {summary: "If another broker stops, the groups budget of kafka-0 will be 120% full: see raftsman health"}
+            exp_annotations: {summary: "If another broker stops, the groups budget of kafka-0 will be 120% full: see raftsman health", runbook: raftsman docs RaftsmanClientBudgetLacksReserve}
       - {eval_time: 14m, alertname: RaftsmanConsumerLagOmitted, exp_alerts: []}
       - eval_time: 15m
         alertname: RaftsmanConsumerLagOmitted
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, cause: unavailable}
-            exp_annotations: {summary: "kafka-0 cannot measure the lag of 7 offsets, because their leaders do not respond"}
+            exp_annotations: {summary: "kafka-0 cannot measure the lag of 7 offsets, because their leaders do not respond", runbook: raftsman docs RaftsmanConsumerLagOmitted}
 
   - name: omitted lag matters only if it may belong to groups in use
     interval: 1m
@@ -186,4 +186,4 @@ tests:
         alertname: RaftsmanConsumerLagTruncated
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 omits the lag of 7 offsets, probably also of groups in use: adjust the metrics.lag.* settings"}
+            exp_annotations: {summary: "kafka-0 omits the lag of 7 offsets, probably also of groups in use: adjust the metrics.lag.* settings", runbook: raftsman docs RaftsmanConsumerLagTruncated}

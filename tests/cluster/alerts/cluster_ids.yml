@@ -207,9 +207,9 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: a, raftsman_cluster_id: A}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
           - exp_labels: {severity: critical, job: b, raftsman_cluster_id: A}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
       - {eval_time: 10m, alertname: RaftsmanClusterMissing, exp_alerts: []}
 
   - name: one of two clusters in a job has disappeared
@@ -226,7 +226,7 @@ tests:
         alertname: RaftsmanClusterMissing
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster_id: A}
-            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
+            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day", runbook: raftsman docs RaftsmanClusterMissing}
 
   - name: the only cluster has disappeared
     interval: 1m
@@ -239,7 +239,7 @@ tests:
         alertname: RaftsmanClusterMissing
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster_id: A}
-            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day"}
+            exp_annotations: {summary: "All scrape targets of the cluster have disappeared: if it was removed on purpose, silence this alert for a day", runbook: raftsman docs RaftsmanClusterMissing}
 
   - name: a cluster is created again on fewer of the same targets, and then goes down
     interval: 1m
@@ -257,7 +257,7 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster_id: B}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
 
   - name: a job is renamed
     interval: 1m
@@ -293,9 +293,9 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a, raftsman_cluster_id: A}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
           - exp_labels: {severity: critical, job: b, raftsman_cluster_id: A}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: the job of the controllers is down, and the brokers respond
     interval: 1m
@@ -312,7 +312,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: brokers, raftsman_cluster_id: A}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
       - {eval_time: 10m, alertname: RaftsmanClusterDown, exp_alerts: []}
 
   - name: a controller restarts without a quorum and reports no ID, beside a cluster of release 0.3.0
@@ -331,7 +331,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster_id: A}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: relabeling adds a label to Kafka's metrics only
     interval: 1m
@@ -346,7 +346,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced"}
+            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: all targets of the brokers have disappeared, and the controllers remain
     interval: 1m
@@ -367,7 +367,7 @@ tests:
         alertname: RaftsmanNodeMissing
         exp_alerts:
           - exp_labels: {severity: warning, job: controllers, raftsman_cluster_id: A}
-            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
+            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running", runbook: raftsman docs RaftsmanNodeMissing}
 
   - name: a broker's target has disappeared, and a target of another product is down
     interval: 1m
@@ -385,7 +385,7 @@ tests:
         alertname: RaftsmanNodeMissing
         exp_alerts:
           - exp_labels: {severity: warning, job: pods, raftsman_cluster_id: A}
-            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running"}
+            exp_annotations: {summary: "A broker or controller has no scrape target: raftsman health shows whether it is running", runbook: raftsman docs RaftsmanNodeMissing}
 
   - name: two clusters have the same ID
     interval: 1m
@@ -404,9 +404,9 @@ tests:
         alertname: RaftsmanSeveralControllers
         exp_alerts:
           - exp_labels: {severity: warning, job: a, raftsman_cluster_id: A}
-            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster"}
+            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster", runbook: raftsman docs RaftsmanSeveralControllers}
           - exp_labels: {severity: warning, job: b, raftsman_cluster_id: A}
-            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster"}
+            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster", runbook: raftsman docs RaftsmanSeveralControllers}
     promql_expr_test:
       - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing", severity="critical"}[10m])', exp_samples: []}
 
@@ -426,7 +426,7 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: raftsman, raftsman_cluster: a, raftsman_cluster_id: A}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}
 
   - name: the nodes of a named cluster have formed two clusters
     interval: 1m
@@ -444,4 +444,4 @@ tests:
         alertname: RaftsmanSeveralControllers
         exp_alerts:
           - exp_labels: {severity: warning, job: raftsman, raftsman_cluster: a}
-            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster"}
+            exp_annotations: {summary: "Several controllers are active: give each cluster its own raftsman_cluster label, or run raftsman health if there should be one cluster", runbook: raftsman docs RaftsmanSeveralControllers}

@@ -12,7 +12,7 @@ tests:
         alertname: RaftsmanLinkFailed
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, link: dr, topic: orders}
-            exp_annotations: {summary: "Link dr has stopped copying orders: raftsman link describe shows the remedy"}
+            exp_annotations: {summary: "Link dr has stopped copying orders: raftsman link describe shows the remedy", runbook: raftsman docs RaftsmanLinkFailed}
 
   - name: a link has a problem
     interval: 1m
@@ -25,7 +25,7 @@ tests:
         alertname: RaftsmanLinkIncomplete
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, link: dr}
-            exp_annotations: {summary: "Link dr leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause"}
+            exp_annotations: {summary: "Link dr leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause", runbook: raftsman docs RaftsmanLinkIncomplete}
 
   - name: a link never compares its source
     interval: 1m
@@ -38,7 +38,7 @@ tests:
         alertname: RaftsmanLinkIncomplete
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, link: dr}
-            exp_annotations: {summary: "Link dr leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause"}
+            exp_annotations: {summary: "Link dr leaves out topics, records or group offsets, or cannot read its source: raftsman link describe shows the cause", runbook: raftsman docs RaftsmanLinkIncomplete}
 
   - name: a source is unreachable, and another cluster's link of that name is paused
     interval: 1m
@@ -53,7 +53,7 @@ tests:
         alertname: RaftsmanLinkSourceUnavailable
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, link: dr}
-            exp_annotations: {summary: "Link dr has been unable to fetch from its source for 3m 0s"}
+            exp_annotations: {summary: "Link dr has been unable to fetch from its source for 3m 0s", runbook: raftsman docs RaftsmanLinkSourceUnavailable}
       - {eval_time: 10m, alertname: RaftsmanLinkCannotWrite, exp_alerts: []}
 
   - name: a source responds but nothing is copied, and another cluster's source is unreachable
@@ -69,7 +69,7 @@ tests:
         alertname: RaftsmanLinkCannotWrite
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, link: dr, topic: orders}
-            exp_annotations: {summary: "Link dr cannot copy orders: raftsman link describe shows the cause"}
+            exp_annotations: {summary: "Link dr cannot copy orders: raftsman link describe shows the cause", runbook: raftsman docs RaftsmanLinkCannotWrite}
 
   - name: group offsets are not copied
     interval: 1m
@@ -82,7 +82,7 @@ tests:
         alertname: RaftsmanLinkOffsetsOld
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, link: dr}
-            exp_annotations: {summary: "Link dr has not copied group offsets or new topics for 6m 0s"}
+            exp_annotations: {summary: "Link dr has not copied group offsets or new topics for 6m 0s", runbook: raftsman docs RaftsmanLinkOffsetsOld}
 
   - name: the lag grows, and another is constant
     interval: 1m
@@ -95,4 +95,4 @@ tests:
         alertname: RaftsmanLinkLagGrows
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, link: dr, topic: orders}
-            exp_annotations: {summary: "Link dr copies orders more slowly than the source receives records"}
+            exp_annotations: {summary: "Link dr copies orders more slowly than the source receives records", runbook: raftsman docs RaftsmanLinkLagGrows}

@@ -13,4 +13,4 @@ tests:
         alertname: RaftsmanClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: kafka, raftsman_cluster_id: A}
-            exp_annotations: {summary: "No node of the cluster can be scraped"}
+            exp_annotations: {summary: "No node of the cluster can be scraped", runbook: raftsman docs RaftsmanClusterDown}

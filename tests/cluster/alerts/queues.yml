@@ -13,7 +13,7 @@ tests:
         alertname: RaftsmanQueueBehind
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "A job of group workers in jobs has been due for 15m 0s: check the workers"}
+            exp_annotations: {summary: "A job of group workers in jobs has been due for 15m 0s: check the workers", runbook: raftsman docs RaftsmanQueueBehind}
 
   - name: due jobs pile up, and elsewhere only scheduled jobs or dead letters
     interval: 1m
@@ -30,7 +30,7 @@ tests:
         alertname: RaftsmanQueueBacklogGrows
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "The backlog of group workers in jobs keeps growing: add workers"}
+            exp_annotations: {summary: "The backlog of group workers in jobs keeps growing: add workers", runbook: raftsman docs RaftsmanQueueBacklogGrows}
 
   - name: a large backlog shrinks while its leader changes
     interval: 1m
@@ -56,7 +56,7 @@ tests:
         alertname: RaftsmanQueueAtLimit
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "Too many jobs of group workers in jobs wait, so due jobs are late: raftsman health shows the remedy"}
+            exp_annotations: {summary: "Too many jobs of group workers in jobs wait, so due jobs are late: raftsman health shows the remedy", runbook: raftsman docs RaftsmanQueueAtLimit}
 
   - name: dead letters stay pending, and elsewhere only briefly
     interval: 1m
@@ -69,7 +69,7 @@ tests:
         alertname: RaftsmanDeadLettersBlocked
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "Failed jobs of group workers in jobs cannot be written to the dead-letter topic: raftsman health shows the cause"}
+            exp_annotations: {summary: "Failed jobs of group workers in jobs cannot be written to the dead-letter topic: raftsman health shows the cause", runbook: raftsman docs RaftsmanDeadLettersBlocked}
 
   - name: jobs are abandoned, and elsewhere were long ago
     interval: 1m
@@ -84,7 +84,7 @@ tests:
         alertname: RaftsmanJobsAbandoned
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "Failed jobs of group workers in jobs were given up without dead letters: the broker's log has their offsets"}
+            exp_annotations: {summary: "Failed jobs of group workers in jobs were given up without dead letters: the broker's log has their offsets", runbook: raftsman docs RaftsmanJobsAbandoned}
       - {eval_time: 25m, alertname: RaftsmanJobsAbandoned, exp_alerts: []}
 
   - name: jobs are abandoned before the counter's first scrape
@@ -99,7 +99,7 @@ tests:
         alertname: RaftsmanJobsAbandoned
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, group: workers, topic: jobs}
-            exp_annotations: {summary: "Failed jobs of group workers in jobs were given up without dead letters: the broker's log has their offsets"}
+            exp_annotations: {summary: "Failed jobs of group workers in jobs were given up without dead letters: the broker's log has their offsets", runbook: raftsman docs RaftsmanJobsAbandoned}
       - {eval_time: 40m, alertname: RaftsmanJobsAbandoned, exp_alerts: []}
 
   - name: retention removes unfinished jobs
@@ -113,4 +113,4 @@ tests:
         alertname: RaftsmanJobsDeleted
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "Retention or DeleteRecords removed unfinished jobs on kafka-0: the broker's log names the group"}
+            exp_annotations: {summary: "Retention or DeleteRecords removed unfinished jobs on kafka-0: the broker's log names the group", runbook: raftsman docs RaftsmanJobsDeleted}

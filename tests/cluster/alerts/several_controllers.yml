@@ -18,7 +18,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
 
   - name: two active controllers run release 0.3.0
     interval: 1m
@@ -35,7 +35,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
 
   - name: a node leaves its cluster and forms another
     interval: 1m
@@ -55,7 +55,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
 
   - name: a new node of a named cluster forms another
     interval: 1m
@@ -74,7 +74,7 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a, raftsman_cluster: x}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
 
   - name: a named cluster has an active controller in each of two jobs
     interval: 1m
@@ -93,9 +93,9 @@ tests:
         alertname: RaftsmanNoController
         exp_alerts:
           - exp_labels: {severity: critical, job: a, raftsman_cluster: x}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
           - exp_labels: {severity: critical, job: b, raftsman_cluster: x}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health"}
+            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
 
   - name: one active controller is scraped under three addresses by two jobs
     interval: 1m

@@ -12,7 +12,7 @@ tests:
         alertname: RaftsmanDirectoryFailed
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "Log directory /data of kafka-0 has failed"}
+            exp_annotations: {summary: "Log directory /data of kafka-0 has failed", runbook: raftsman docs RaftsmanDirectoryFailed}
 
   - name: a disk is full
     interval: 1m
@@ -25,7 +25,7 @@ tests:
         alertname: RaftsmanDiskFull
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "The disk of /data of kafka-0 is full: produce requests are rejected"}
+            exp_annotations: {summary: "The disk of /data of kafka-0 is full: produce requests are rejected", runbook: raftsman docs RaftsmanDiskFull}
 
   - name: a disk is nearly full
     interval: 1m
@@ -38,7 +38,7 @@ tests:
         alertname: RaftsmanDiskFillsUp
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "The disk of /data of kafka-0 will be full within a day"}
+            exp_annotations: {summary: "The disk of /data of kafka-0 will be full within a day", runbook: raftsman docs RaftsmanDiskFillsUp}
 
   - name: a disk fills within a day, and another within a week
     interval: 1m
@@ -51,7 +51,7 @@ tests:
         alertname: RaftsmanDiskFillsUp
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "The disk of /data of kafka-0 will be full within a day"}
+            exp_annotations: {summary: "The disk of /data of kafka-0 will be full within a day", runbook: raftsman docs RaftsmanDiskFillsUp}
 
   - name: flushes are slow
     interval: 1m
@@ -68,7 +68,7 @@ tests:
         alertname: RaftsmanFlushesSlow
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "Flushes to /data of kafka-0 take 995 ms"}
+            exp_annotations: {summary: "Flushes to /data of kafka-0 take 995 ms", runbook: raftsman docs RaftsmanFlushesSlow}
 
   - name: deletion is suspended
     interval: 1m
@@ -81,7 +81,7 @@ tests:
         alertname: RaftsmanDeletionSuspended
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, cause: clock}
-            exp_annotations: {summary: "Retention and compaction are suspended (clock), so disks fill up: raftsman health says what to do"}
+            exp_annotations: {summary: "Retention and compaction are suspended (clock), so disks fill up: raftsman health says what to do", runbook: raftsman docs RaftsmanDeletionSuspended}
 
   - name: compaction keeps failing
     interval: 1m
@@ -94,7 +94,7 @@ tests:
         alertname: RaftsmanCompactionFails
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 cannot compact 2 partitions: check its disk space and its log"}
+            exp_annotations: {summary: "kafka-0 cannot compact 2 partitions: check its disk space and its log", runbook: raftsman docs RaftsmanCompactionFails}
 
   - name: the compaction backlog grows, and another is constant
     interval: 5m
@@ -107,7 +107,7 @@ tests:
         alertname: RaftsmanCompactionBacklogGrows
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "Compaction on kafka-0 is falling behind: check log.cleaner.threads and log.cleaner.io.max.bytes.per.second"}
+            exp_annotations: {summary: "Compaction on kafka-0 is falling behind: check log.cleaner.threads and log.cleaner.io.max.bytes.per.second", runbook: raftsman docs RaftsmanCompactionBacklogGrows}
 
   - name: records have no intact copy
     interval: 1m
@@ -121,7 +121,7 @@ tests:
         alertname: RaftsmanRecordsUnrecoverable
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, state: unrecoverable}
-            exp_annotations: {summary: "kafka-0 has corrupt records of which no intact copy exists: raftsman health names them"}
+            exp_annotations: {summary: "kafka-0 has corrupt records of which no intact copy exists: raftsman health names them", runbook: raftsman docs RaftsmanRecordsUnrecoverable}
 
   - name: a repair does not finish
     interval: 1m
@@ -134,7 +134,7 @@ tests:
         alertname: RaftsmanRepairStuck
         exp_alerts:
           - exp_labels: {severity: critical, namespace: a, instance: kafka-0, state: repairing}
-            exp_annotations: {summary: "kafka-0 cannot repair corrupt records: raftsman health says why"}
+            exp_annotations: {summary: "kafka-0 cannot repair corrupt records: raftsman health says why", runbook: raftsman docs RaftsmanRepairStuck}
 
   - name: corruption is found
     interval: 1m
@@ -147,7 +147,7 @@ tests:
         alertname: RaftsmanCorruptionFound
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 has found corrupt records within the last day: check its disks"}
+            exp_annotations: {summary: "kafka-0 has found corrupt records within the last day: check its disks", runbook: raftsman docs RaftsmanCorruptionFound}
 
   - name: a scrub is overdue
     interval: 1m
@@ -160,7 +160,7 @@ tests:
         alertname: RaftsmanScrubOverdue
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, directory: /data}
-            exp_annotations: {summary: "/data on kafka-0 is not scrubbed in time: raise log.scrub.max.bytes.per.second"}
+            exp_annotations: {summary: "/data on kafka-0 is not scrubbed in time: raise log.scrub.max.bytes.per.second", runbook: raftsman docs RaftsmanScrubOverdue}
 
   - name: backups have stopped
     interval: 1m
@@ -175,7 +175,7 @@ tests:
         alertname: RaftsmanBackupOld
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "The last backup is 16m 0s old: the log of kafka-0 says why"}
+            exp_annotations: {summary: "The last backup is 16m 0s old: the log of kafka-0 says why", runbook: raftsman docs RaftsmanBackupOld}
 
   - name: uploads keep failing, and others fail once
     interval: 1m
@@ -190,7 +190,7 @@ tests:
         alertname: RaftsmanBucketFails
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
-            exp_annotations: {summary: "kafka-0 keeps failing to read from or write to object storage: its log has the reason"}
+            exp_annotations: {summary: "kafka-0 keeps failing to read from or write to object storage: its log has the reason", runbook: raftsman docs RaftsmanBucketFails}
 
   - name: the upload lag is constant, and another shrinks
     interval: 1m
@@ -203,7 +203,7 @@ tests:
         alertname: RaftsmanCopyingLags
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, topic: orders}
-            exp_annotations: {summary: "5kB of orders on kafka-0 await upload to object storage and cannot be removed from local disk"}
+            exp_annotations: {summary: "5kB of orders on kafka-0 await upload to object storage and cannot be removed from local disk", runbook: raftsman docs RaftsmanCopyingLags}
 
   - name: a transaction blocks uploads, and elsewhere uploads advance
     interval: 1m
@@ -218,4 +218,4 @@ tests:
         alertname: RaftsmanTransactionHoldsUpCopying
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0, topic: orders, partition: "0"}
-            exp_annotations: {summary: "An open transaction keeps orders-0 from being copied: see kafka-transactions find-hanging"}
+            exp_annotations: {summary: "An open transaction keeps orders-0 from being copied: see kafka-transactions find-hanging", runbook: raftsman docs RaftsmanTransactionHoldsUpCopying}

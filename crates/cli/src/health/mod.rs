@@ -1,6 +1,7 @@
 //! `raftsman health`: checks cluster health.
 
 mod output;
+mod remedies;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -16,7 +17,9 @@ use raftsman_tools::kafka::{ConnectionArguments, block_on, connect_within};
 use raftsman_tools::output::{complain, say};
 use tokio::time::{Instant, timeout_at};
 
+use crate::docs::{self, Page};
 use output::Checked;
+use remedies::Remedies;
 
 /// `raftsman health`.
 #[derive(Debug, Args)]
@@ -40,7 +43,7 @@ pub struct HealthArguments {
 }
 
 /// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
-pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
+pub fn run(arguments: &HealthArguments, pages: &[Page]) -> Result<ExitCode, Failure> {
     let candidates = arguments.candidates()?;
     let check_at = |connection: &ConnectionArguments| {
         let result = check(arguments, connection);
@@ -56,14 +59,15 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     if let Some(doubt) = candidates.doubt() {
         complain!("WARN {doubt}. Only the cluster in the variable was checked.");
     }
+    let remedies = Remedies(docs::look_up(pages, remedies::SECTION)?);
     let mut lines = match &local {
-        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
-        Some(local) => output::lines_of_both(&chosen, local),
-        None => chosen.result.map(|(report, cluster)| report.lines(&cluster))?,
+        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref(), &remedies).to_string()],
+        Some(local) => output::lines_of_both(&chosen, local, &remedies),
+        None => output::lines_of_one(chosen, &remedies)?,
     };
     if !is_well && !arguments.json {
         // Scripts expect the verdict on the last line.
-        lines.insert(lines.len() - 1, "Help: docs/troubleshooting.md#health-findings".to_owned());
+        lines.insert(lines.len() - 1, format!("Help: raftsman docs {}", remedies::SECTION));
     }
     lines.iter().for_each(|line| say!("{line}"));
     Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })

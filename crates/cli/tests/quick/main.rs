@@ -4,6 +4,7 @@
 mod cluster_command;
 mod dead_letters;
 mod demo;
+mod docs;
 mod short_commands;
 mod tools;
 mod transactions;

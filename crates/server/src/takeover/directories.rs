@@ -156,7 +156,7 @@ impl NodeDirectories {
             true => format!(
                 "data directory {path} belongs to a Kafka with ZooKeeper, which has the metadata; nothing was changed. Migrate \
                  that cluster to KRaft with Kafka 3.9 and take it over then, or give this node empty directories and copy with \
-                 `raftsman link` or MirrorMaker 2 (docs/moving-from-kafka.md). If it has migrated, set \
+                 `raftsman link` or MirrorMaker 2 (see `raftsman docs moving-from-kafka`). If it has migrated, set \
                  Kafka's metadata.log.dir"
             ),
             false => format!(

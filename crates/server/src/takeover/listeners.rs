@@ -21,14 +21,14 @@ use crate::users::token_key;
 
 /// Differences that depend on the clients, which the check cannot see.
 const TLS_NOTE: &str = "the check cannot see clients: those that need TLS 1.1 or older, CBC cipher suites, or RSA or \
-    DHE key exchange are rejected (docs/security/tls.md)";
+    DHE key exchange are rejected (see `raftsman docs security/tls`)";
 const MTLS_NOTE: &str = "the check cannot see client certificates. Unlike Kafka, Raftsman rejects SHA-1, SHA-224 and \
     ECDSA-SHA512 signatures; DSA, P-521, Ed448 and RSASSA-PSS keys; RSA keys below 2048 bits; \
     more than six intermediate CAs; and name constraints on email \
     addresses or URIs. An intermediate CA must be in the truststore if it has name constraints on directory names, \
-    requires an explicit policy, or issues X.509 v1 or CA certificates to clients (docs/security/tls.md)";
+    requires an explicit policy, or issues X.509 v1 or CA certificates to clients (see `raftsman docs security/tls`)";
 const OAUTH_NOTE: &str = "the check cannot see OAuth tokens. Unlike Kafka, Raftsman rejects ES512 and Ed448 signatures \
-    (docs/security/logins.md)";
+    (see `raftsman docs security/logins`)";
 
 /// The result of trying a node's listeners.
 #[derive(Debug, Default)]

@@ -82,7 +82,7 @@ pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
         }
     }
     if feed.image().cluster_id.is_none() {
-        return Err(io::Error::other("no metadata can be read from it: see \"Lost metadata\" in docs/recovery.md"));
+        return Err(io::Error::other("no metadata can be read from it: see `raftsman docs recovery lost-metadata`"));
     }
     state.write_snapshot_to(&target)?;
     let kept = set_aside(path)?;
