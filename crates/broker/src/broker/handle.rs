@@ -24,6 +24,9 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a broker keeps running after all its log directories have failed, so that a heartbeat can report the
 /// failure.
 const FAILURE_REPORT_TIME: Duration = Duration::from_secs(1);
+/// How long clients get to reconnect to a restarted broker, before the next broker closes their connections. Otherwise
+/// librdkafka finds all brokers down in a fast rolling restart, which its transactions may not survive.
+const RECONNECT_TIME: Duration = Duration::from_secs(2);
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The state of a broker, for health checks.
@@ -145,6 +148,9 @@ impl BrokerHandle {
         self.state.broker_status.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
             self.run_controlled_shutdown().await;
+            if let Some(elapsed) = self.state.metadata.since_last_return() {
+                tokio::time::sleep(RECONNECT_TIME.saturating_sub(elapsed)).await;
+            }
         }
         let Some(parts) = self.parts.take() else { return false };
         let mut stopping = tokio::task::spawn_blocking(move || parts.stop());

@@ -17,6 +17,8 @@ pub struct MetadataCache {
     publishing: Arc<Mutex<()>>,
     /// When each currently fenced broker was fenced, and the state that it had before.
     fencings: Arc<Mutex<HashMap<BrokerId, (Instant, BrokerState)>>>,
+    /// When a broker that this broker had seen being fenced was last unfenced.
+    last_return: Arc<Mutex<Option<Instant>>>,
     /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
 }
@@ -35,6 +37,7 @@ impl MetadataCache {
             quota_generation,
             publishing: Arc::default(),
             fencings: Arc::default(),
+            last_return: Arc::default(),
             received: Arc::default(),
         }
     }
@@ -102,10 +105,18 @@ impl MetadataCache {
         self.fencings.lock().get(&id).is_some_and(|(at, _)| at.elapsed() < lately)
     }
 
+    /// The time since a broker last returned, such as after a restart.
+    pub(crate) fn since_last_return(&self) -> Option<Duration> {
+        self.last_return.lock().map(|at| at.elapsed())
+    }
+
     fn note_fencings(&self, image: &MetadataImage) {
         let before = self.load();
         let is_fenced = |id: &BrokerId| image.broker(*id).is_some_and(|b| b.state == BrokerState::Fenced);
         let mut fencings = self.fencings.lock();
+        if fencings.keys().any(|id| image.is_active(*id)) {
+            *self.last_return.lock() = Some(Instant::now());
+        }
         fencings.retain(|id, _| is_fenced(id));
         for broker in before.brokers.values().filter(|b| b.state != BrokerState::Fenced && is_fenced(&b.id)) {
             fencings.insert(broker.id, (Instant::now(), broker.state));

@@ -48,7 +48,7 @@ settings! {
         Live WhereSet, Raftsman;
         "After another broker has failed silently, closes the connections of librdkafka's idempotent producers and \
          consumers once, so that they find the new leaders without waiting for their timeout. Also closes that of a \
-         transaction that is stuck before its offset commit."
+         transaction that is stuck before its offset commit, and that of an admin client whose controller has stopped."
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live, Kafka;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live, Kafka;
