@@ -16,6 +16,7 @@ mod formation;
 pub mod full_disk;
 mod identity;
 mod incident_log;
+mod late_brokers;
 mod log_dirs;
 pub mod metrics;
 mod mistakes;

@@ -7,7 +7,7 @@ use crate::config::BrokerConfig;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 /// Kafka's defaults for internal topics.
-const DEFAULT_REPLICATION_FACTOR: i16 = 3;
+pub(crate) const DEFAULT_REPLICATION_FACTOR: i16 = 3;
 const DEFAULT_MIN_ISR: &str = "2";
 
 /// The defaults of an internal topic are lowered for the nodes that the configuration names. Restores Kafka's defaults if

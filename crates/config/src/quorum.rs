@@ -80,7 +80,8 @@ impl Quorum {
     }
 
     /// The default replication factor of internal topics: the number of controllers that the configuration names, up
-    /// to 3. If this node is not among them, they say nothing about the number of brokers, and the default is 3.
+    /// to 3. If this node is not among them, it is the only known broker. Other nodes' bootstrap servers do not tell
+    /// the size of the quorum, so they give 3.
     /// `is_own` recognizes this node among the bootstrap servers.
     pub fn replication_factor(&self, node_id: i32, is_own: impl Fn(&str, u16) -> bool) -> i16 {
         let servers: &[_] = if self.voters.is_empty() { &self.bootstrap_servers } else { &[] };
@@ -90,6 +91,7 @@ impl Quorum {
         };
         match i16::try_from(self.listed().len().max(servers.len())) {
             Ok(count) if count < DEFAULT_REPLICATION_FACTOR && is_named() => count,
+            Ok(count) if count < DEFAULT_REPLICATION_FACTOR && !self.voters.is_empty() => 1,
             _ => DEFAULT_REPLICATION_FACTOR,
         }
     }

@@ -256,11 +256,7 @@ async fn guide_clients(state: Arc<BrokerState>, peers: Peers) {
             state.failover_close.clone().run(state.config.node_id, state.metadata.clone(), is_silent).await;
         }
     };
-    // Probes between all pairs of brokers would overload a large cluster just when it has no controller.
-    let may_have_controller = |broker, timeout| {
-        let (is_related, peers) = (state.replicas.is_related_to(broker), &peers);
-        async move { is_related && peers.may_have_controller(broker, timeout).await }
-    };
+    let may_have_controller = |broker, timeout| peers.may_have_controller(broker, timeout);
     tokio::join!(after_silent_failures, Redirect::run(state.clone(), may_have_controller));
 }
 
@@ -326,6 +322,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
     lifecycle
         .spawn(boxed(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await }));
     lifecycle.spawn(boxed(deletion::run(state.clone())));
+    lifecycle.spawn(boxed(crate::api::replicate_to_late_brokers(state.clone())));
     let session = Session {
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),

@@ -26,10 +26,11 @@ fn internal_topics_get_a_replica_for_each_named_controller() {
         // Only the resolver knows this spelling of a local address.
         ("127.1:9093", "", &[], 1),
         ("1@a:9093,2@b:9093,3@c:9093,4@d:9093", "", &[], 3),
+        ("2@b:9093", "", &["process.roles=broker", "listeners=PLAINTEXT://:9092"], 1),
+        ("2@b:1,3@c:1,4@d:1", "", &["process.roles=broker", "listeners=PLAINTEXT://:9092"], 3),
         // These nodes join a cluster of unknown size.
         ("192.0.2.1:9093", "", &[], 3),
         ("localhost:9094,localhost:9095", "", &[], 3),
-        ("2@b:9093", "", &["process.roles=broker", "listeners=PLAINTEXT://:9092"], 3),
     ] {
         assert_eq!(node_1(quorum, initial, more).offsets_topic_replication_factor, expected, "{quorum} {initial}");
     }

@@ -12,7 +12,7 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::raise_defaults;
 
 /// How long a client's request may wait until a topic is created.
-const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The CreateTopics version to send. It is the newest version whose response omits the topic configs.
 const CREATE_TOPICS_VERSION: i16 = 4;
 
@@ -44,7 +44,7 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
 
 /// Builds the CreateTopics entry for an automatically created topic. Values in this broker's `server.properties` take
 /// precedence over the controller's defaults. Internal topics have their own settings.
-fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
+pub(super) fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
     let is_given = |setting: Setting<i32>| config.raw.contains_key(setting.name());
     let defaults = CreatableTopic {
         name: Str::copy_from(name),
