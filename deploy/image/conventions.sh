@@ -3,28 +3,41 @@
 
 # The variables that images before 0.5.0 ignored.
 CONVENTIONS='^(NODE_ID|BROKER_ID|NODE_ROLE|ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS|KAFKA_INITIAL_CONTROLLERS|KAFKA_REST_LISTENERS)$'
-STOCK=/usr/local/lib/raftsman/server.properties
+# Unchanged copies of the files in /opt/kafka/config.
+STOCK=/usr/local/lib/raftsman/config
 
-# Prints what follows the stock lines in a file, or nothing if they were changed.
+# appended_lines STOCK_FILE FILE: prints what follows the stock lines, or nothing if they were changed.
 appended_lines() {
-    [ -r "$1" ] && awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' $STOCK "$1"
+    [ -f "$1" ] && [ -r "$2" ] &&
+        awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' "$1" "$2"
 }
+
+# Whether a file configures a node without further lines, or has done so before there were stock files.
+is_complete() (
+    file=$1
+    { [ -n "$(last_value process.roles <"$1")" ] && [ -n "$(last_value controller.listener.names <"$1")" ]; } ||
+        is_from_earlier_image || predates_conventions 2>/dev/null
+)
 
 # Prints the file to read in place of $file. Scripts for Strimzi's image give paths relative to /opt/kafka.
 resolve_file() {
-    local path="$file" copy=/tmp/raftsman-without-stock.properties
+    local path="$file" copy=/tmp/raftsman-without-stock.properties name="${file##*/}"
     if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
-    case $path in *config/server.properties)
-        # Before 0.5.0, the file did not exist, so a script could write all of it with >>.
-        if [ -n "$(appended_lines "$path")" ]; then
-            appended_lines "$path" >$copy
-            path=$copy
-        # Before Kafka 4, it had no KRaft settings, and such a script does not override them.
-        elif grep -qsxF "$(head -n 1 $STOCK)" "$path" && [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
-            { echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' $STOCK "$path"; } >$copy
-            path=$copy
-        fi
+    case $path in
+        *kraft/"$name") name=kraft/$name ;;
+        *config/"$name") ;;
+        *) name='' ;;
     esac
+    # Before 0.5.0, the files did not exist, so a script could write all of one with >>.
+    if [ -n "$(appended_lines "$STOCK/$name" "$path")" ]; then
+        appended_lines "$STOCK/$name" "$path" >$copy
+        if [ "$name" = server.properties ] || is_complete $copy; then path=$copy; fi
+    # Before Kafka 4, this file had no KRaft settings, and a script for ZooKeeper does not override them.
+    elif [ "$name" = server.properties ] && grep -qsxF "$(head -n 1 "$STOCK/$name")" "$path" &&
+        [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
+        { echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' "$STOCK/$name" "$path"; } >$copy
+        path=$copy
+    fi
     echo "$path"
 }
 
@@ -48,6 +61,17 @@ translate_conventions() {
         rest_listener
     fi
     unset KAFKA_INITIAL_CONTROLLERS KAFKA_REST_LISTENERS
+}
+
+# Before 0.5.0, a single node without an advertised address told all clients to use localhost. Clients behind a proxy
+# container depend on that, because they look like other containers. Follows translate_variables.
+keep_advertising_localhost() {
+    [ -z "$file$(setting advertised.listeners ADVERTISED_LISTENERS)$(setting advertised.port ADVERTISED_PORT)$(setting host.name HOST_NAME)" ] || return 0
+    case $(voters) in *,*) return ;; esac
+    any has_joined "$directories" && ! any follows_conventions "$directories" && ! comes_from_kafka || return 0
+    case ,$(setting listeners LISTENERS) in
+        , | *,PLAINTEXT://:* | *,PLAINTEXT://0.0.0.0:*) fallback advertised.host.name localhost ;;
+    esac
 }
 
 # fallback KEY VALUE: sets what neither a variable, the file nor an override has set.

@@ -56,6 +56,7 @@ file=$resolved
 if is_from_earlier_image; then
     warn_of_unused_data
     warn_of_unused_volume
+    keep_advertising_localhost
     # Kafka's tools were links to the program, so no shell dropped these variables.
     case $0 in */bin/*) export_variables_with_dashes '' /proc/$$/environ ;; esac
     run $program "$@"
@@ -67,6 +68,7 @@ if [ -z "$file" ]; then find_mounted_file; fi
 translate_conventions
 choose_directories
 translate_variables
+keep_advertising_localhost
 if $is_start; then
     warn_of_unused_volume
     track_anonymous_volume

@@ -84,3 +84,37 @@ fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output
         assert_started(container.run(user, &["RAFTSMAN_READY_MESSAGE=is-ready"], &command), &[]);
     }
 }
+
+#[test]
+#[ignore = "needs root"]
+fn appended_lines_replace_a_stock_file_if_they_are_complete_or_lead_to_older_data() {
+    let stock = "/opt/kafka/config/kraft/server.properties";
+    let own = "/tmp/raftsman-without-stock.properties";
+    for (lines, expected) in
+        [("log.dir=/new", stock), ("log.dir=/old", own), ("process.roles=broker controller.listener.names=C", own)]
+    {
+        let container = Container::new();
+        container.write("/old/meta.properties", JOINED);
+        container.write("/old/.image-rules", "");
+        let script = format!("printf '%s\\n' {lines} >>{stock}; /entrypoint.sh server {stock}");
+        assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &[&format!("words=server {expected}")]);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn only_an_older_node_without_an_address_keeps_advertising_localhost() {
+    for (mark, variable, expected) in [
+        (".image-rules", "KAFKA_LISTENERS=CONTROLLER://:9093,PLAINTEXT://:9092", true),
+        (".image-rules", "KAFKA_LISTENERS=PLAINTEXT://kafka:9092", false),
+        (".image-rules", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092", false),
+        (".image-rules", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093", false),
+        (".image-rules-2", "A=b", false),
+    ] {
+        let container = Container::new();
+        container.write("/data/meta.properties", JOINED);
+        container.write(&format!("/data/{mark}"), "");
+        let printed = assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/data", variable], &SERVER), &[]);
+        assert_eq!(printed.contains("KAFKA_ADVERTISED_HOST_NAME=localhost"), expected, "{mark} {variable}");
+    }
+}
