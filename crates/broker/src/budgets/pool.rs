@@ -90,7 +90,7 @@ impl ClientBudgets {
     }
 
     fn resize_pool(&self, config: &BrokerConfig, pool: &PoolState) {
-        let size = config.memory.state_pool();
+        let size = pool_with_margin(config);
         self.coordinators.set_pool(size, self.producer_claim(config) + pool.partition_bytes.max(size / 64));
         self.producers.set_borrowable(self.borrowable(config, pool));
     }
@@ -119,7 +119,7 @@ impl ClientBudgets {
         }
         let floor = self.coordinators.floor();
         let taken = self.producer_claim(config) + self.coordinators.claimed();
-        let left = self.coordinators.share_of(config.memory.state_pool().saturating_sub(taken));
+        let left = self.coordinators.share_of(pool_with_margin(config).saturating_sub(taken));
         let mut pool = self.pool.lock();
         // Each change becomes a metadata record, so small ones are not reported.
         if left.abs_diff(pool.reported_partition_budget) >= floor / 2 {
@@ -145,6 +145,12 @@ impl ClientBudgets {
             limit(node::QUEUED_MAX_RESPONSE_BYTES, config.memory.responses, left.responses),
         )
     }
+}
+
+/// Each kind of state leaves 1/32 of its available memory to the others. The margin lets it still fill the pool itself.
+fn pool_with_margin(config: &BrokerConfig) -> usize {
+    let pool = config.memory.state_pool();
+    pool.saturating_add(pool / 31)
 }
 
 /// Adapts the pool and the buffers to the state that requests add and remove.
@@ -184,9 +190,9 @@ mod tests {
 
     #[test]
     fn each_budget_gets_what_the_others_leave_and_the_buffers_shrink() {
-        assert_eq!(limits(&[], 0, 0), [95, 95, 48, 32]);
-        assert_eq!(limits(&[], 80, 0), [19, 19, 36, 24]);
-        assert_eq!(limits(&[], 0, 80), [95, 19, 36, 24]);
+        assert_eq!(limits(&[], 0, 0), [98, 98, 48, 32]);
+        assert_eq!(limits(&[], 80, 0), [22, 22, 36, 24]);
+        assert_eq!(limits(&[], 0, 80), [98, 22, 36, 24]);
         assert_eq!(limits(&[], 300, 0), [1, 1, 16, 8]);
     }
 
@@ -211,8 +217,8 @@ mod tests {
         let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&config.budgets.producers.memory));
         producers.set(200 * MIB);
         config.budgets.configure(&config, &MetadataImage::default());
-        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 95);
-        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 95);
+        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 98);
+        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 98);
     }
 
     #[test]
