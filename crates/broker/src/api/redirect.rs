@@ -9,7 +9,8 @@ use std::time::Duration;
 use raftsman_net::ResponseFuture;
 use raftsman_net::overload::extend;
 use raftsman_replica::{Certainty, ReplicaManager};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, StableSort};
+use rand::seq::SliceRandom;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -17,6 +18,8 @@ use super::{BrokerState, CloseReason, Context};
 
 /// The time that a controller failover, a new connection and a running request each get to finish.
 pub const GRACE: Duration = Duration::from_secs(1);
+/// Probes between all pairs of brokers would overload a large cluster just when it has no controller.
+const PROBES_PER_ROUND: usize = 2;
 
 /// What this broker can do for the clients of some partitions. Of several partitions, the highest value applies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,9 +70,11 @@ impl Redirect {
         loop {
             state.replicas.wait_for_contact(false).await;
             let follow_leadership = async {
+                let mut alternative = None;
                 loop {
                     sleep(GRACE).await;
-                    state.redirect.set(assess(&state, &may_have_controller).await);
+                    alternative = find_alternative(&state, alternative, &may_have_controller).await;
+                    state.redirect.set(alternative.map(|_| Leadership::of_all(&state.replicas)));
                 }
             };
             tokio::select! {
@@ -117,17 +122,23 @@ fn redirects_all(all: &Option<Leadership>) -> bool {
     all.is_some_and(|all| must_redirect(Leadership::None, all))
 }
 
-async fn assess<F: Future<Output = bool>>(
+/// Looks for a broker that could serve this one's clients, starting with the `previous` result. Without one, the clients
+/// stay: a client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
+async fn find_alternative<F: Future<Output = bool>>(
     state: &BrokerState,
+    previous: Option<BrokerId>,
     may_have_controller: impl Fn(BrokerId, Duration) -> F,
-) -> Option<Leadership> {
-    let all = Leadership::of_all(&state.replicas);
-    let image = state.metadata.load();
-    // A client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
-    for id in Vec::from_iter(image.brokers.keys().copied()) {
-        let is_alternative = id != state.config.node_id && image.is_active(id);
-        if is_alternative && may_have_controller(id, extend(GRACE / 2).min(2 * GRACE)).await {
-            return Some(all);
+) -> Option<BrokerId> {
+    let (image, own_id) = (state.metadata.load(), state.config.node_id);
+    let mut peers = Vec::from_iter(image.brokers.keys().copied());
+    peers.retain(|id| *id != own_id && image.is_active(*id) && state.replicas.is_related_to(*id));
+    peers.shuffle(&mut rand::rng());
+    // Brokers in the same rack are often cut off together.
+    let rack = |id| image.broker(id).map(|broker| &broker.rack);
+    peers.stable_sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
+    for id in peers.into_iter().take(PROBES_PER_ROUND) {
+        if may_have_controller(id, extend(GRACE / 2).min(2 * GRACE)).await {
+            return Some(id);
         }
     }
     None

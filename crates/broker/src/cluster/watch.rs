@@ -127,6 +127,7 @@ impl MetadataWatch {
                     if let Err(error) = self.apply(update).await {
                         return error;
                     }
+                    controllers.set_broker_count(self.image.brokers.len());
                 }
                 Ok(None) => return WatchError::Attempt(AttemptError::Unknown("the stream ended".to_owned())),
                 Err(status) => return WatchError::Attempt(classify(address, &status)),

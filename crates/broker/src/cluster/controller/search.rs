@@ -1,5 +1,6 @@
 use std::collections::{HashMap, VecDeque};
 use std::error::Error;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -39,6 +40,7 @@ pub(crate) struct Controllers {
     /// When each controller last failed to respond. A search tries these controllers last and ignores redirects to
     /// them. Entries older than `FAILED_LATELY` are removed when a search starts a new pass over the controllers.
     failures: Mutex<HashMap<String, Instant>>,
+    broker_count: AtomicU32,
 }
 
 /// The state of one request's search for the active controller. The last known active controller is tried first, then
@@ -67,7 +69,13 @@ impl Controllers {
             active: watch::Sender::new(None),
             committed: watch::Sender::new(0),
             failures: Mutex::default(),
+            broker_count: AtomicU32::new(0),
         }
+    }
+
+    /// Sets the number of brokers that search at the same time when the active controller is lost.
+    pub(crate) fn set_broker_count(&self, count: usize) {
+        self.broker_count.store(u32::try_from(count).unwrap_or(u32::MAX), Ordering::Relaxed);
     }
 
     /// Starts a search for the active controller, beginning with the last known active controller.
@@ -104,7 +112,8 @@ impl Controllers {
                 }
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
-                let pause = extend(search.backoff).max(outage_backoff(search.failing_since.elapsed()));
+                let brokers = self.broker_count.load(Ordering::Relaxed);
+                let pause = extend(search.backoff).max(outage_backoff(search.failing_since.elapsed(), brokers));
                 tokio::time::sleep(pause.min(spare.max(MIN_BACKOFF))).await;
             }
             search.round_started = Some(Instant::now());

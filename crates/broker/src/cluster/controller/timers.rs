@@ -8,14 +8,17 @@ use raftsman_types::Backoff;
 
 pub(super) const MIN_BACKOFF: Duration = Duration::from_millis(30);
 const MAX_BACKOFF: Duration = Duration::from_millis(300);
+const BACKOFF_PER_BROKER: Duration = Duration::from_millis(5);
 const OVERDUE_FAILOVER: Duration = Duration::from_secs(3);
 const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
 const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
 
-/// The least backoff after no controller has been active for `outage`. Once a failover is overdue, the retries of many
-/// brokers may be what keeps the controllers from completing their election.
-pub(super) fn outage_backoff(outage: Duration) -> Duration {
-    if outage < OVERDUE_FAILOVER { Duration::ZERO } else { MAX_BACKOFF.mul_f64(1.0 - rand::random::<f64>() / 3.0) }
+/// The least backoff after no controller has been active for `outage`. It grows with the number of brokers, whose retries
+/// can keep the controllers from completing their election. It stays below the default session timeout.
+pub(super) fn outage_backoff(outage: Duration, brokers: u32) -> Duration {
+    let initial = (BACKOFF_PER_BROKER * brokers).min(MAX_BACKOFF);
+    let backoff = if outage < OVERDUE_FAILOVER { initial } else { MAX_BACKOFF.max(2 * initial) };
+    backoff.mul_f64(1.0 - rand::random::<f64>() / 3.0)
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -55,6 +58,14 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn many_brokers_retry_less_often() {
+        for (seconds, brokers, ms) in [(0, 3, 15), (0, 60, 300), (5, 3, 300), (5, 60, 600), (5, 1000, 600)] {
+            let backoff = outage_backoff(Duration::from_secs(seconds), brokers).as_millis();
+            assert!((ms / 2..=ms).contains(&backoff), "{brokers} brokers after {seconds} s: {backoff} ms");
+        }
+    }
 
     #[test]
     fn timers_follow_the_session_timeout_within_limits() {
