@@ -34,6 +34,7 @@ struct ClientConnection {
     peer: Arc<Peer>,
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     produced: Arc<ProduceHistory>,
+    commit_order: Arc<tokio::sync::Mutex<()>>,
     last_fetch: Arc<LastFetch>,
     share: Arc<ShareConnection>,
     is_closed: Arc<AtomicBool>,
@@ -43,6 +44,7 @@ struct ClientConnection {
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
     is_near_quota: bool,
     close: CloseSubscription,
+    previous_api: Option<&'static Api>,
 }
 
 /// Closes a connection after its running requests, so that the client looks its brokers up again.
@@ -90,6 +92,7 @@ impl Dispatcher for Registry {
             peer: peer.clone(),
             software: Arc::default(),
             produced: Arc::default(),
+            commit_order: Arc::default(),
             last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),
@@ -100,6 +103,7 @@ impl Dispatcher for Registry {
             ),
             is_near_quota: false,
             close: CloseSubscription::default(),
+            previous_api: None,
         })
     }
 }
@@ -135,6 +139,7 @@ impl ClientConnection {
             peer: self.peer.clone(),
             software: self.software.clone(),
             produced: self.produced.clone(),
+            commit_order: self.commit_order.clone(),
             last_fetch: self.last_fetch.clone(),
             share: self.share.clone(),
             is_closed: self.is_closed.clone(),
@@ -151,13 +156,20 @@ impl ClientConnection {
             true => self.state.redirect.unless_abandoned((api.begin)(context, call)),
             false => (api.begin)(context, call),
         };
+        let overlaps = may_overlap(self.previous_api.replace(api), api);
         Ok(match self.state.replicas.listening() {
-            None => Dispatched { response, overlaps: api.overlaps },
+            None => Dispatched { response, overlaps },
             // After a process pause, the request waits until this broker knows whether it still leads its partitions.
             // Overlapping is disabled so that the connection's later requests cannot overtake it.
             Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
         })
     }
+}
+
+/// An OffsetCommit overlaps only with its own kind, so that it is never stored before records that precede it.
+fn may_overlap(previous: Option<&Api>, api: &Api) -> bool {
+    let is_commit = |api: &Api| api.key == ApiKey::OffsetCommit;
+    api.overlaps && previous.is_none_or(|previous| !previous.overlaps || is_commit(previous) == is_commit(api))
 }
 
 impl ConnectionDispatcher for ClientConnection {
@@ -189,5 +201,18 @@ impl ConnectionDispatcher for ClientConnection {
     /// exchanges would also share the quota of `ANONYMOUS`.
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_commit_does_not_overlap_a_produce_request() {
+        let [commit, produce, heartbeat] = [ApiKey::OffsetCommit, ApiKey::Produce, ApiKey::Heartbeat]
+            .map(|key| APIS.iter().find(|api| api.key == key).unwrap());
+        assert_eq!([commit, heartbeat, produce].map(|before| may_overlap(Some(before), commit)), [true, true, false]);
+        assert_eq!([produce, heartbeat].map(|after| may_overlap(Some(commit), after)), [false, false]);
     }
 }

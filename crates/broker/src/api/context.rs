@@ -37,6 +37,8 @@ pub struct Context<S = BrokerState> {
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     /// The state shared by the connection's produce requests.
     pub produced: Arc<ProduceHistory>,
+    /// Keeps the connection's overlapping OffsetCommit requests in order.
+    pub commit_order: Arc<tokio::sync::Mutex<()>>,
     pub last_fetch: Arc<LastFetch>,
     /// The connection's share sessions.
     pub share: Arc<ShareConnection>,

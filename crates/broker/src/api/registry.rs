@@ -126,7 +126,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle, asks [Describe Topic]),
     api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle,
         asks [Describe Topic, Describe Cluster, Create Topic, Create Cluster]),
-    api!(ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle, needs Read Group, asks [Read Topic]),
+    api!(overlapping ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle, needs Read Group, asks [Read Topic]),
     api!(ApiKey::OffsetFetch, 0..=10, groups::offset_fetch::handle, asks [Describe Group, Describe Topic]),
     api!(ApiKey::FindCoordinator, 0..=6, groups::find_coordinator::handle,
         asks [Describe Group, Describe TransactionalId, ClusterAction Cluster]),

@@ -108,6 +108,23 @@ impl CoordinatorService {
         self.response_or_rejection(request_context, request, self.put(request_context, request, None)).await
     }
 
+    /// Like [`ask`](Self::ask), but requests with the same `order` reach their shards in the order of their first polls.
+    /// They wait for their records concurrently, and so share a flush.
+    pub async fn ask_in_order(
+        &self,
+        order: &tokio::sync::Mutex<()>,
+        request_context: &RequestContext,
+        request: &Request,
+    ) -> Reply {
+        // A task that has used up its budget would otherwise yield without joining the mutex's queue.
+        let turn = tokio::task::unconstrained(order.lock()).await;
+        self.wait_until_loaded(request).await;
+        self.prove_leadership(request).await;
+        let response = self.put(request_context, request, None);
+        drop(turn);
+        self.response_or_rejection(request_context, request, response).await
+    }
+
     /// Starts a [`Verification`] for a transactional offset commit. Call this before asking the transaction coordinator
     /// whether the group's `__consumer_offsets` partition belongs to the transaction.
     ///

@@ -86,6 +86,7 @@ impl ConnectionDispatcher for ClientConnection {
             peer: self.peer.clone(),
             software: Arc::default(),
             produced: Arc::default(),
+            commit_order: Arc::default(),
             last_fetch: Arc::default(),
             share: Arc::default(),
             is_closed: Arc::default(),

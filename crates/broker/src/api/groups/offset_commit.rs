@@ -27,7 +27,8 @@ pub async fn handle(
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let names_ids = version >= TOPIC_IDS_FROM;
     let store = async |known| {
-        response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
+        let (context, request) = (ctx.request_context(version), Request::OffsetCommit(known));
+        response(ctx.state.coordinator.ask_in_order(&ctx.commit_order, &context, &request).await)
     };
     let software = ctx.software.get().map_or("", |(name, _)| &**name);
     let client_id = ctx.caller.client_id.as_deref().unwrap_or_default();

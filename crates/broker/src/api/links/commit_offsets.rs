@@ -74,6 +74,7 @@ pub async fn handle(
         peer: ctx.peer.clone(),
         software: ctx.software.clone(),
         produced: ctx.produced.clone(),
+        commit_order: ctx.commit_order.clone(),
         last_fetch: ctx.last_fetch.clone(),
         share: ctx.share.clone(),
         is_closed: ctx.is_closed.clone(),
@@ -257,7 +258,7 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
             let topic_name = Str::copy_from(&image.topic(TopicId(all[0].topic_id))?.name);
             Some(AlterShareGroupOffsetsRequestTopic { topic_name, partitions: all.iter().map(partition).collect() })
         });
-        let request = AlterShareGroupOffsetsRequest { group_id, topics: topics.collect() };
+        let request = AlterShareGroupOffsetsRequest { group_id, topics: topics.collect(), only_advances: false };
         return Ok(error_of(&alter_share_group_offsets::handle(ctx, request, 0).await?));
     }
     // The offsets are committed without leader epochs, because the source cluster's epochs are not valid in this

@@ -4,6 +4,7 @@
 mod errands;
 mod fake_log;
 mod limits;
+mod ordered_commits;
 mod other_machines;
 mod takeover;
 
