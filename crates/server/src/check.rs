@@ -9,7 +9,7 @@ use raftsman_settings::node;
 use rustix::fs::{Access, access};
 
 use crate::directories::{Directories, used_directories};
-use crate::network::{Machine, network};
+use crate::network::{Machine, network, thread_warning};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::start_error::StartError;
@@ -76,6 +76,7 @@ pub fn check_machine(config: &ServerConfig) -> Result<MachineCheck, StartError> 
     }
     warnings.extend(config.directories().iter().filter_map(|path| why_unwritable(path)));
     warnings.extend(missing_addresses(config));
+    warnings.extend(thread_warning(config));
     let warnings = warnings.into_iter().map(Warning::Assumed).chain(http_port_clashes(config)).collect();
     Ok(MachineCheck { warnings, omission })
 }

@@ -9,7 +9,7 @@ use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
 use raftsman_broker::config::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
-use raftsman_config::{ConfigError, Settings};
+use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_controller::ListenerLimits;
 use raftsman_net::LimitsOfListener;
 use raftsman_settings::node;
@@ -26,6 +26,7 @@ const MIN_OPEN_FILES: usize = 72;
 /// With a lower limit of open files, a node warns at startup.
 const OPEN_FILES_LOW: usize = 1024;
 
+const KAFKA_NETWORK_THREADS: usize = 3;
 const MAX_DEFAULT_NETWORK_THREADS: usize = 32;
 
 /// The resources that the process may use.
@@ -80,18 +81,13 @@ pub(crate) fn check_open_files(is_combined: bool) -> Result<(), ConfigError> {
 /// A number is out of range, or an entry of `max.connections.per.ip.overrides` is malformed.
 pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkConfig, ConfigError> {
     let defaults = NetworkConfig::default();
-    let threads: usize = settings.number(node::NUM_NETWORK_THREADS)?;
-    let half_of_cores = (machine.cores / 2).min(MAX_DEFAULT_NETWORK_THREADS);
     let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
     let memory = budgets(settings, machine.memory_bytes)?;
     Ok(NetworkConfig {
-        // Network threads also handle requests, so more threads than cores would not make them
-        // faster.
-        num_network_threads: match settings.is_given(node::NUM_NETWORK_THREADS) {
-            true => threads,
-            // Network threads also serve the replication streams of followers.
-            false => threads.max(2 * replica_fetchers(settings, machine)?).max(half_of_cores).min(machine.cores),
+        num_network_threads: match settings.given_number(node::NUM_NETWORK_THREADS)? {
+            Some(given) => given,
+            None => default_network_threads(settings, machine)?,
         },
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: memory.requests,
@@ -110,6 +106,30 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         connections_max_idle: u64::try_from(idle)
             .map_or(Duration::from_secs(u64::from(u32::MAX)), Duration::from_millis),
         ..defaults
+    })
+}
+
+/// Network threads also handle requests and serve the streams of followers. More threads than cores would not be faster.
+fn default_network_threads(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
+    let half_of_cores = (machine.cores / 2).min(MAX_DEFAULT_NETWORK_THREADS);
+    Ok(KAFKA_NETWORK_THREADS.max(2 * replica_fetchers(settings, machine)?).max(half_of_cores).min(machine.cores))
+}
+
+/// Warns if `num.network.threads` gives a broker fewer cores than the default would. Kafka's sample file sets it to 3.
+pub(crate) fn thread_warning(config: &ServerConfig) -> Option<String> {
+    too_few_threads(&config.settings, Machine::detect()).filter(|_| config.roles.broker)
+}
+
+/// Leaves invalid values to [`network`], which rejects them.
+fn too_few_threads(settings: &Settings, machine: Machine) -> Option<String> {
+    let given: usize = settings.given_number(node::NUM_NETWORK_THREADS).ok()??;
+    let default = default_network_threads(settings, machine).ok()?;
+    (given < default).then(|| {
+        format!(
+            "num.network.threads={given} limits request handling to {given} of {} cores, because these threads also do \
+             the work of Kafka's num.io.threads: remove the setting to use {default}",
+            machine.cores
+        )
     })
 }
 
@@ -220,6 +240,15 @@ mod tests {
         let large = with(&[], LARGE).unwrap();
         assert_eq!((large.max_connections, large.max_connections_per_ip), (100_000, 50_000));
         assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 32));
+    }
+
+    #[test]
+    fn kafkas_sample_thread_count_is_reported_only_where_the_default_is_higher() {
+        let pairs = [("num.network.threads".to_owned(), "3".to_owned())];
+        let warning =
+            |pairs, machine| too_few_threads(&Settings::gather(None, pairs, std::iter::empty()).unwrap().0, machine);
+        assert!(warning(&pairs[..], LARGE).unwrap().contains("3 of 64 cores"));
+        assert_eq!([warning(&pairs, SMALL), warning(&[], LARGE)], [None, None]);
     }
 
     #[test]

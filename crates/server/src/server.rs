@@ -14,7 +14,7 @@ use tokio::sync::{oneshot, watch};
 use crate::bind::{BindError, bind, remember_binding};
 use crate::directories::{Directories, DirectoriesError, used_directories};
 use crate::memory::{check_budgets, memory_limit};
-use crate::network::{check_open_files, raise_open_files};
+use crate::network::{check_open_files, raise_open_files, thread_warning};
 use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::self_check::AdvertisedAddress;
@@ -50,6 +50,7 @@ impl Server {
         // Probe now, while a fork is cheap and copies no file lock.
         OptionalCalls::allowed();
         check_open_files(config.roles.broker && config.roles.controller)?;
+        thread_warning(&config).inspect(|warning| tracing::warn!("{warning}"));
         // `check_settings` and `check_machine` repeat each step below that can reject a setting.
         let remote = remote_config(&config)?;
         // This precedes binding, so that a running Kafka is reported as the cause instead of a port in use.

@@ -71,6 +71,7 @@ impl CheckReport {
 
     fn check_node(&mut self, config: &ServerConfig) -> Result<(), TakeoverError> {
         crate::network::raise_open_files();
+        crate::network::thread_warning(config).inspect(|warning| tracing::warn!("{warning}"));
         self.findings.obstacles.extend(remote_config(config).err().map(|error| error.to_string()));
         let security = node::security(config).map_err(|error| self.findings.obstacles.push(error.0)).ok();
         let directories = NodeDirectories::read(config);
