@@ -23,6 +23,8 @@ pub fn run(counts: &[usize]) -> Result {
         let mut cluster = ProcessCluster::prepare(&options);
         let pages = Vec::from_iter(cluster.nodes.iter().map(ProcessNode::free_address));
         cluster.nodes.iter_mut().zip(&pages).for_each(|(node, page)| node.set("health.listener", &page.to_string()));
+        // With an equal share of a saturated machine, the active controller could not even respond to the heartbeats.
+        cluster.nodes.iter_mut().for_each(|node| node.launch_through(&["nice", "-n", "15"]));
         cluster.start_nodes_in_turn();
         println!("{count} idle brokers without topics");
         measure(&cluster, &[])?;
