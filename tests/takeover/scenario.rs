@@ -9,7 +9,7 @@ type Facts = BTreeSet<String>;
 
 /// The features that describe the metadata's own format, in which the two systems differ.
 const RAFTSMANS_FEATURES: [&str; 3] =
-    ["feature metadata.version 30", "feature kraft.version 1", "feature raftsman.metadata.version 5"];
+    ["feature metadata.version 30", "feature kraft.version 1", "feature raftsman.metadata.version 6"];
 
 /// Kafka runs, then Raftsman, then Kafka again. Each hands over an open transaction and, with
 /// several brokers, a running reassignment.

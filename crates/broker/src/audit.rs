@@ -13,6 +13,7 @@ pub(crate) fn write(caller: &Caller, verdict: &str, change: impl FnOnce() -> Str
             principal = caller.principal.to_string().as_str(),
             address = caller.host().as_str(),
             listener = caller.listener.as_deref().unwrap_or_default(),
+            groups = caller.groups.summary(),
             change = change.as_str(),
             "audit: {verdict}"
         );

@@ -37,7 +37,9 @@ impl ConsoleConfig {
         // Earlier releases supported PLAIN-only clusters, and ran their console without authentication.
         let has_only_plain = authorizer.is_none()
             && listeners.broker.iter().all(|it| is_plaintext_or_sasl_plain(settings, listeners, it));
-        let needs_authentication = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_secured && !has_only_plain);
+        let has_provider = settings.text(node::CONSOLE_OIDC_ISSUER).is_some_and(|issuer| !issuer.is_empty());
+        let needs_authentication =
+            settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(has_provider || (is_secured && !has_only_plain));
         if is_secured && !needs_authentication && !is_given {
             return Ok(None);
         }

@@ -15,6 +15,7 @@ mod own_host;
 mod quorum;
 mod rest;
 mod server_config;
+mod single_sign_on;
 #[cfg(test)]
 mod tests;
 
@@ -34,3 +35,4 @@ pub use own_host::host_name;
 pub use quorum::{INITIAL_CONTROLLERS_FILE, read_initial_controllers};
 pub use rest::{ProxyOptions, RestListener};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};
+pub use single_sign_on::SingleSignOn;

@@ -5,13 +5,14 @@ use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use tokio::time::{Instant, timeout_at};
 
 /// What each metadata level turns on, from level 1.
-const FEATURES: [&str; 5] = [
+const FEATURES: [&str; 6] = [
     "ACLs, SCRAM users, delegation tokens, quotas",
     "tiered storage, backups, undelete",
     "cluster links",
     "demotion of slow brokers, reliable detection of restored disks and metadata, exclusions and rewinds of links",
     "maintenance, demotion for other causes than slowness, checks of the connections between brokers, stored limits \
      of stopped nodes",
+    "groups from an identity provider",
 ];
 
 pub async fn ask(server: &Client, deadline: Instant, connection_flags: &str) -> Option<String> {

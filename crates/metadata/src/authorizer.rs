@@ -174,7 +174,7 @@ impl Authorizer {
         let standard = self.0.as_deref()?;
         match &caller.principal {
             Principal::User(user) if !standard.settings.super_users.contains(user) => {
-                Some((standard, AccessRequest { user, address: caller.address, operation }))
+                Some((standard, AccessRequest { user, groups: &caller.groups, address: caller.address, operation }))
             }
             Principal::User(_) | Principal::Node => None,
         }

@@ -11,6 +11,7 @@
 //! | 4 | for cluster links: `Link::grown_topics`, `Mirror::may_have_diverged`, `SetDeletedMirror` |
 //! | 4 | the time of an `Activate` record |
 //! | 5 | demotions for other causes than slowness; broken links; maintenance; the limits of nodes |
+//! | 6 | no records, but the groups of users in requests between nodes |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field

@@ -44,13 +44,7 @@ impl Peer {
 
     /// Returns the [`Caller`] for this connection's requests. gRPC and HTTP handlers receive it as a request extension.
     pub fn caller(&self, principal: Principal) -> Caller {
-        Caller {
-            principal,
-            address: Some(self.address.ip()),
-            listener: Some(self.listener.clone()),
-            client_id: None,
-            is_by_token: false,
-        }
+        Caller { address: Some(self.address.ip()), listener: Some(self.listener.clone()), ..Caller::of(principal) }
     }
 }
 

@@ -48,7 +48,7 @@ pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
 pub use dial::{HttpClient, HttpError, HttpLimits};
-pub use dial::{Provider, ProviderTimeouts, TokenSource};
+pub use dial::{OidcError, OidcProvider, Provider, ProviderTimeouts, TokenSource, TokenSupplier, secure_url};
 pub use dial::{SaslCredentials, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseFuture};
 pub use exchange::{Exchange, ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions, versions_request};
@@ -64,7 +64,7 @@ pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, Side as TlsSide, TlsSet
 pub use redaction::Redaction;
 pub use response_budget::{Reservation, ResponseBudget};
 pub use root_cause::root_cause;
-pub use sasl::{KeySource, SaslServer, SaslSettings};
+pub use sasl::{Attempt, AuthenticationLog, KeySource, KeysAtStartup, SaslServer, SaslSettings, TokenRejection};
 pub use stream::Stream;
 pub use threads::NetworkThreads;
 pub use timer::Timer;

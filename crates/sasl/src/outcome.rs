@@ -1,11 +1,12 @@
 use std::sync::Arc;
 
-use raftsman_types::WallTime;
+use raftsman_types::{UserGroups, WallTime};
 
 /// Who has logged in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     pub name: Arc<str>,
+    pub groups: UserGroups,
     /// Whether a delegation token was used. Then `name` is its owner.
     pub is_by_token: bool,
     /// When the delegation token or OAuth token ends.
@@ -13,8 +14,8 @@ pub struct Identity {
 }
 
 impl Identity {
-    pub(crate) fn user(name: &str) -> Identity {
-        Identity { name: name.into(), is_by_token: false, expires: None }
+    pub fn user(name: &str) -> Identity {
+        Identity { name: name.into(), groups: UserGroups::NONE, is_by_token: false, expires: None }
     }
 }
 
@@ -34,7 +35,7 @@ impl Rejection {
     pub(crate) const OTHER_AUTHORIZATION_ID: &str =
         "Authentication failed: Client requested an authorization id that is different from username";
 
-    pub(crate) fn because(reason: impl Into<String>) -> Rejection {
+    pub fn because(reason: impl Into<String>) -> Rejection {
         Rejection { message: None, reason: reason.into(), name: None }
     }
 
@@ -43,7 +44,8 @@ impl Rejection {
         Rejection { message: Some(message), ..Rejection::because(message) }
     }
 
-    pub(crate) fn of(self, name: &str) -> Rejection {
+    #[must_use]
+    pub fn of(self, name: &str) -> Rejection {
         Rejection { name: Some(name.to_owned()), ..self }
     }
 }

@@ -62,6 +62,7 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let mut findings = Findings::default();
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
     findings.obstacles.extend(topics_in_bucket(image).into_iter().chain(cluster_links(image)));
+    report_group_acls(image, &mut findings);
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
     let partition_version = if has_elr { 2 } else { has_directories.into() };
@@ -83,6 +84,19 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let epoch = LeaderEpoch(i32::try_from(position.epoch).unwrap_or(i32::MAX));
     let snapshot = write_snapshot(epoch, options.now, options.voters, &records)?;
     Ok(Export { position, metadata_version, snapshot, findings })
+}
+
+/// Kafka stores ACLs for groups of users, but its StandardAuthorizer matches them with nobody.
+fn report_group_acls(image: &MetadataImage, findings: &mut Findings) {
+    let of_groups = image.acls.iter().filter(|(_, acl)| acl.user_group().is_some());
+    let principals: BTreeSet<&str> = of_groups.map(|(_, acl)| &*acl.principal).collect();
+    if !principals.is_empty() {
+        findings.losses.push(format!(
+            "Kafka's StandardAuthorizer ignores the ACLs of {}, so their members lose what these allow, and can gain \
+             what these deny: replace them with ACLs for users",
+            Vec::from_iter(principals).join(", ")
+        ));
+    }
 }
 
 /// Kafka would make mirror topics writable, and never end the source's open transactions in them.

@@ -2,6 +2,8 @@ use core::net::IpAddr;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::user_groups::UserGroups;
+
 /// Whose permissions apply to a request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Principal {
@@ -31,6 +33,7 @@ impl fmt::Display for Principal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     pub principal: Principal,
+    pub groups: UserGroups,
     /// `None` if the request did not come from a connection.
     pub address: Option<IpAddr>,
     /// The name of the connection's listener.
@@ -47,7 +50,14 @@ impl Caller {
 
     /// A caller of which only the principal is known.
     pub const fn of(principal: Principal) -> Caller {
-        Caller { principal, address: None, listener: None, client_id: None, is_by_token: false }
+        Caller {
+            principal,
+            groups: UserGroups::NONE,
+            address: None,
+            listener: None,
+            client_id: None,
+            is_by_token: false,
+        }
     }
 
     /// Whether the audit log records this caller's changes. Internal operations are not audited.

@@ -18,6 +18,7 @@ mod subject;
 mod text;
 mod time;
 mod topic;
+mod user_groups;
 mod uuid;
 pub mod version;
 mod wait_log;
@@ -37,6 +38,7 @@ pub use subject::SubjectNameStrategy;
 pub use text::{listed, listed_of, plural, size, span};
 pub use time::{MonotonicTime, WallTime};
 pub use topic::{InvalidTopicName, TopicIdPartition, TopicPartition, is_internal_topic, validate_topic_name};
+pub use user_groups::UserGroups;
 pub use uuid::{ParseUuidError, Uuid};
 pub use wait_log::WaitLog;
 

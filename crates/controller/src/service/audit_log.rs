@@ -11,6 +11,7 @@ pub(super) fn write(Audit { caller, changes, is_certain }: &Audit) {
             principal = principal.as_str(),
             address = address.as_str(),
             listener = caller.listener.as_deref().unwrap_or_default(),
+            groups = caller.groups.summary(),
             change = change.as_str(),
             "audit: {}",
             if *is_certain { "changed" } else { "may have changed" }

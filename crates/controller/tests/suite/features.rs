@@ -113,5 +113,5 @@ fn a_broker_that_does_not_know_a_finalized_feature_is_rejected() {
         world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
     let Reply::RegisterBroker(Err(error)) = outcome.reply else { panic!("{outcome:?}") };
     assert_eq!(error.code, ErrorCode::UnsupportedVersion);
-    assert!(error.message.contains("broker 5 does not support raftsman.metadata.version=5"), "{error}");
+    assert!(error.message.contains("broker 5 does not support raftsman.metadata.version=6"), "{error}");
 }

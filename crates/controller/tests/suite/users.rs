@@ -94,7 +94,7 @@ fn users_and_tokens_wait_for_their_feature_level() {
 fn initial_users_are_in_the_entry_that_forms_the_cluster_even_if_a_controller_is_late() {
     let world =
         World::formed_by(one_controller_is_silent(), ClusterSettings { initial_users: ann(), ..Default::default() });
-    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (5, &ann()));
+    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (6, &ann()));
     let records = &world.log.last().unwrap().records;
     assert!(matches!(records[..], [MetadataRecord::FormCluster { .. }, .., MetadataRecord::SetScramCredential { .. }]));
 }

@@ -23,7 +23,12 @@ pub(super) fn run(data: &[u8]) {
     let unsecured = Trust::Unsecured { scope_claim: "scope".to_owned(), required_scopes: Vec::new() };
     for trust in [Trust::Signed { issuer: None, audiences: vec!["kafka".to_owned()] }, unsecured] {
         let needs_keys = matches!(trust, Trust::Signed { .. });
-        let rules = TokenRules { trust, subject_claim: "sub".to_owned(), clock_skew: Duration::from_secs(30) };
+        let rules = TokenRules {
+            trust,
+            groups_claim: raftsman_sasl::GroupsClaim::parse("groups").ok(),
+            subject_claim: "sub".to_owned(),
+            clock_skew: Duration::from_secs(30),
+        };
         let verifier = Verifier { plain: BTreeMap::new(), scram: ScramUsers::new(None, [0; 32]), tokens: Some(rules) };
         let context = AuthContext { credentials: None, keys: &keys, now: NOW };
         let auth = ServerAuthenticator::new(Mechanism::OauthBearer);

@@ -6,10 +6,10 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::mem::take;
 use std::sync::Arc;
 
-use raftsman_types::Uuid;
+use raftsman_types::{UserGroups, Uuid};
 
 use super::entry::{Acl, Hosts, USER, WILDCARD};
-use super::permissions::PatternType;
+use super::permissions::{PatternType, Permission};
 
 /// An ACL with its id and its parsed host.
 #[derive(Debug)]
@@ -20,20 +20,32 @@ pub(super) struct Rule {
 }
 
 impl Rule {
-    /// The user name in the ACL's principal. `None` for other principal types, which match no caller.
+    /// The user name in the ACL's principal. `None` for other principal types.
     fn user(&self) -> Option<&str> {
         self.acl.principal.strip_prefix(USER)
     }
 }
 
-/// The ACLs of one resource name and pattern type, sorted by the hash of the user name and then by id. The binary
-/// search for a user compares the inline hashes, which avoids three pointer dereferences per step.
+/// The ACLs of one resource name and pattern type, sorted by [`key`] and then by id. The binary
+/// search for a user compares the inline keys, which avoids three pointer dereferences per step.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rules(Vec<(u64, Arc<Rule>)>);
 
 /// Hashes a user name. The wildcard `*` is mapped to 0 without hashing, because every authorization looks it up.
 fn hash(user: Option<&str>) -> u64 {
-    user.filter(|user| *user != WILDCARD).map_or(0, |user| BuildHasherDefault::<DefaultHasher>::new().hash_one(user))
+    user.filter(|user| *user != WILDCARD)
+        .map_or(0, |user| BuildHasherDefault::<DefaultHasher>::new().hash_one(user) >> 2)
+}
+
+/// The two highest bits of a key divide the rules into those of users, the DENYs of groups, and the ALLOWs of groups.
+const GROUP_DENIES: u64 = 1 << 62;
+const GROUP_ALLOWS: u64 = 2 << 62;
+
+/// The rule's section, and the hash of its principal's name.
+fn key(rule: &Rule) -> u64 {
+    let Some(group) = rule.acl.user_group() else { return hash(rule.user()) };
+    let section = if rule.acl.permission == Permission::Deny { GROUP_DENIES } else { GROUP_ALLOWS };
+    section | (UserGroups::hash_name(group) % GROUP_DENIES)
 }
 
 impl Rules {
@@ -54,8 +66,24 @@ impl Rules {
         })
     }
 
+    /// Returns the rules with this permission that apply to a member of `groups`. The cost does not grow with the
+    /// number of the member's groups.
+    pub fn of_groups<'a>(&'a self, groups: &UserGroups, permission: Permission) -> impl Iterator<Item = &'a Rule> {
+        let start = |section| self.0.partition_point(|(key, _)| *key < section);
+        let section = match permission {
+            _ if groups.is_none() => 0..0,
+            Permission::Deny => start(GROUP_DENIES)..start(GROUP_ALLOWS),
+            Permission::Allow => start(GROUP_ALLOWS)..self.0.len(),
+        };
+        let all_apply = groups.is_unknown() && permission == Permission::Deny;
+        let applying = self.0[section].iter().filter(move |(key, rule)| {
+            all_apply || (groups.may_contain(*key) && rule.acl.user_group().is_some_and(|name| groups.contains(name)))
+        });
+        applying.map(|(_, rule)| &**rule)
+    }
+
     fn position(&self, rule: &Rule) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&(hash(rule.user()), rule.id), |(hash, other)| (*hash, other.id))
+        self.0.binary_search_by_key(&(key(rule), rule.id), |(hash, other)| (*hash, other.id))
     }
 }
 
@@ -73,7 +101,7 @@ impl NameTree {
     pub fn insert(&mut self, rule: &Arc<Rule>) {
         self.change(rule.acl.name.as_bytes(), rule.acl.pattern_type, |rules| {
             if let Err(at) = rules.position(rule) {
-                rules.0.insert(at, (hash(rule.user()), rule.clone()));
+                rules.0.insert(at, (key(rule), rule.clone()));
             }
         });
     }

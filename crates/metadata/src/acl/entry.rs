@@ -8,8 +8,8 @@ use super::permissions::{Operation, PatternType, Permission, Resource, ResourceT
 
 /// Matches any resource name (in a literal pattern), host or user.
 pub(crate) const WILDCARD: &str = "*";
-/// The prefix of the only principal type that authentication produces.
 pub(super) const USER: &str = "User:";
+pub(super) const GROUP: &str = "Group:";
 
 /// Allows or denies a principal an operation on resources. ACLs are ordered by principal first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +43,11 @@ impl Acl {
     /// Like [`Acl::allow`], but creates a DENY ACL.
     pub fn deny(user: &str, operation: Operation, resource: Resource<'_>) -> Acl {
         Acl { permission: Permission::Deny, ..Acl::allow(user, operation, resource) }
+    }
+
+    /// The name in a principal of the form `Group:NAME`.
+    pub fn user_group(&self) -> Option<&str> {
+        self.principal.strip_prefix(GROUP)
     }
 
     /// Whether an ACL with this host can match a client.

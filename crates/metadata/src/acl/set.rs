@@ -2,10 +2,10 @@ use core::net::IpAddr;
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_types::Uuid;
+use raftsman_types::{UserGroups, Uuid};
 
 use super::by_name::{NameTree, Rule};
-use super::entry::{Acl, Hosts, USER, WILDCARD};
+use super::entry::{Acl, GROUP, Hosts, USER, WILDCARD};
 use super::filter::AclFilter;
 use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
@@ -99,6 +99,16 @@ impl Acls {
                     Permission::Allow => verdict = Verdict::Allowed,
                 }
             }
+            if asked.groups.is_none() {
+                continue;
+            }
+            let find = |permission| rules.of_groups(asked.groups, permission).find(|rule| asked.is_subject_of(rule));
+            if let Some(rule) = find(Permission::Deny) {
+                return Verdict::Denied(&rule.acl);
+            }
+            if !matches!(verdict, Verdict::Allowed) && find(Permission::Allow).is_some() {
+                verdict = Verdict::Allowed;
+            }
         }
         verdict
     }
@@ -119,12 +129,24 @@ impl Acls {
                 PatternType::Prefixed => is_one_name || allow.pattern_type == PatternType::Prefixed,
             };
             let lists = self.0.by_name[tree_index(resource_type)].covering(&allow.name);
-            let mut rules = lists.flat_map(|rules| rules.of(asked.user)).filter(|rule| asked.is_subject_of(rule));
+            let rules =
+                lists.flat_map(|rules| rules.of(asked.user).chain(rules.of_groups(asked.groups, Permission::Deny)));
+            let mut rules = rules.filter(|rule| asked.is_subject_of(rule));
             rules.any(|rule| rule.acl.permission == Permission::Deny && covers_all(&rule.acl))
         };
-        let own = [asked.user, WILDCARD].into_iter().flat_map(|user| self.of_principal(format!("{USER}{user}").into()));
+        let own = self.of_principal(format!("{USER}{WILDCARD}").into()).chain(self.naming(asked.user, asked.groups));
         own.filter(|rule| rule.acl.resource_type == resource_type && rule.acl.permission == Permission::Allow)
             .any(|rule| asked.is_subject_of(rule) && !is_overruled(&rule.acl))
+    }
+
+    /// Whether an ALLOW names this user or one of these groups. `User:*` names nobody.
+    pub fn allow_by_name(&self, user: &str, groups: &UserGroups) -> bool {
+        user != WILDCARD && self.naming(user, groups).any(|rule| rule.acl.permission == Permission::Allow)
+    }
+
+    fn naming<'a>(&'a self, user: &str, groups: &'a UserGroups) -> impl Iterator<Item = &'a Rule> {
+        let groups = groups.names().iter().map(|group| format!("{GROUP}{group}"));
+        std::iter::once(format!("{USER}{user}")).chain(groups).flat_map(move |name| self.of_principal(name.into()))
     }
 
     fn of_principal(&self, principal: Arc<str>) -> impl Iterator<Item = &Rule> {
@@ -139,6 +161,7 @@ impl Acls {
 #[derive(Clone, Copy)]
 pub(crate) struct AccessRequest<'a> {
     pub user: &'a str,
+    pub groups: &'a UserGroups,
     pub address: Option<IpAddr>,
     pub operation: Operation,
 }

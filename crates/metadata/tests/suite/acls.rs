@@ -10,7 +10,7 @@ use raftsman_metadata::{
     Acl, AclFilter, Authorizer, AuthorizerSettings, MetadataImage, MetadataRecord, PatternType, Permission, Resource,
     ResourceType,
 };
-use raftsman_types::{Caller, Principal, Uuid};
+use raftsman_types::{Caller, Principal, UserGroups, Uuid};
 
 const ADDRESSES: [&str; 4] = ["10.0.0.1", "10.0.1.1", "::ffff:10.0.0.1", "::1"];
 /// The ACL hosts to test, each with the indexes of the `ADDRESSES` that it matches.
@@ -27,13 +27,24 @@ const OPERATIONS: &[Operation] = &[Read, Write, Describe, AlterConfigs, Operatio
 const NAME: &str = "[aéè*]{1,3}";
 
 fn any_acl() -> impl Strategy<Value = Acl> {
-    let principal = select(&["User:ann", "User:an", "User:*", "Group:ann"][..]);
+    let principal = select(&["User:ann", "User:an", "User:*", "Group:ann", "Group:an", "Group:*"][..]);
     let host = prop_oneof![Just("*"), select(HOSTS.map(|(host, _)| host).to_vec())];
     let kinds = (select(&ResourceType::VALUES[..2]), select(PatternType::VALUES), select(Permission::VALUES));
     (principal, NAME, host, select(OPERATIONS), kinds).prop_map(|(principal, name, host, operation, kinds)| {
         let (principal, name, host) = (principal.into(), name.into(), host.into());
         Acl { principal, resource_type: kinds.0, name, pattern_type: kinds.1, host, operation, permission: kinds.2 }
     })
+}
+
+fn any_groups() -> impl Strategy<Value = UserGroups> {
+    // So many names fill the Bloom filter, which then lets other groups pass.
+    let many = (0..20_000).map(|number| number.to_string()).chain(["an".to_owned()]);
+    select(vec![
+        UserGroups::NONE,
+        UserGroups::UNKNOWN,
+        UserGroups::new(vec!["an".to_owned(), "ann".to_owned()]),
+        UserGroups::new(many.collect()),
+    ])
 }
 
 fn formed() -> MetadataImage {
@@ -66,13 +77,25 @@ fn covers(acl: &Acl, name: &str) -> bool {
     }
 }
 
-fn model_allows(acls: &[Acl], if_no_acl: bool, address: usize, operation: Operation, topic: &str) -> bool {
+fn model_allows(
+    acls: &[Acl],
+    groups: &UserGroups,
+    if_no_acl: bool,
+    address: usize,
+    operation: Operation,
+    topic: &str,
+) -> bool {
     let of_topic: Vec<&Acl> =
         acls.iter().filter(|it| it.resource_type == ResourceType::Topic && covers(it, topic)).collect();
+    let applies = |acl: &Acl| match acl.principal.strip_prefix("Group:") {
+        Some(_) if groups.is_unknown() => acl.permission == Permission::Deny,
+        Some(group) => groups.names().iter().any(|name| name == group),
+        None => ["User:ann", "User:*"].contains(&&*acl.principal),
+    };
     let has = |permission, operations: &[Operation]| {
         of_topic.iter().any(|acl| {
             acl.permission == permission
-                && ["User:ann", "User:*"].contains(&&*acl.principal)
+                && applies(acl)
                 && HOSTS.iter().any(|(host, addresses)| **host == *acl.host && addresses.contains(&address))
                 && (acl.operation == All || acl.operation == operation || operations.contains(&acl.operation))
         })
@@ -95,15 +118,16 @@ proptest! {
     fn decisions_are_those_of_the_model(
         (image, acls) in any_history(),
         allows_if_no_acl: bool,
+        groups in any_groups(),
         address in 0..ADDRESSES.len(),
         topics in prop::collection::vec(NAME, 20),
     ) {
         let authorizer = Authorizer::standard(AuthorizerSettings { allows_if_no_acl, ..Default::default() });
-        let caller = Caller { address: ADDRESSES[address].parse::<IpAddr>().ok(), ..user("ann") };
+        let caller = Caller { groups: groups.clone(), address: ADDRESSES[address].parse::<IpAddr>().ok(), ..user("ann") };
         let restored = MetadataImage::from_snapshot(image.version, image.to_records());
         prop_assert_eq!(&restored, &image);
         for (topic, &operation) in topics.iter().zip(OPERATIONS[..5].iter().cycle()) {
-            let expected = model_allows(&acls, allows_if_no_acl, address, operation, topic);
+            let expected = model_allows(&acls, &groups, allows_if_no_acl, address, operation, topic);
             for image in [&image, &restored] {
                 prop_assert_eq!(authorizer.is_authorized(image, &caller, operation, Resource::Topic(topic)), expected);
             }
@@ -111,7 +135,7 @@ proptest! {
         // No ACL name contains `z`, so a name that ends in `z` matches only prefixed and wildcard ACLs.
         let names = acls.iter().flat_map(|acl| [acl.name.to_string(), format!("{}z", acl.name)]);
         let mut names = names.filter(|name| name != "*").chain(["z".to_owned()]);
-        let expected = names.any(|name| model_allows(&acls, allows_if_no_acl, address, Write, &name));
+        let expected = names.any(|name| model_allows(&acls, &groups, allows_if_no_acl, address, Write, &name));
         prop_assert_eq!(authorizer.is_authorized_for_any(&image, &caller, Write, ResourceType::Topic), expected);
     }
 

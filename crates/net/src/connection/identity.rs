@@ -156,6 +156,7 @@ impl Identity {
         };
         if authenticator.authentications() > authentications_before {
             accepted.add(1);
+            self.caller.groups = authenticator.groups();
         }
         if let Step::Reject(response, _) = &step {
             failed.add(1);

@@ -15,11 +15,15 @@ use super::tokens::{TokenSource, Tokens};
 use crate::clock::wall_time;
 use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
 use crate::redaction::Redaction;
+use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
 /// The fraction of a session's lifetime after which it is renewed, as in Kafka's clients.
 const RENEWED_AFTER: f64 = 0.85;
+
+/// Returns a current OAuth token for each authentication.
+pub type TokenSupplier = Arc<dyn Fn() -> BoxFuture<'static, io::Result<Arc<str>>> + Send + Sync>;
 
 /// A client's credentials for one SASL mechanism. Clones share the cached SCRAM salted passwords and OAuth tokens.
 #[derive(Clone)]
@@ -33,6 +37,7 @@ enum Secret {
     Plain { name: Arc<str>, password: Arc<str> },
     Scram(Arc<ScramAccount>),
     Bearer(Arc<Tokens>, Extensions),
+    Supplied(TokenSupplier),
     Unsecured(Arc<UnsecuredClaims>, Extensions),
 }
 
@@ -63,6 +68,10 @@ impl SaslCredentials {
         SaslCredentials::of(Secret::Bearer(Arc::new(Tokens::new(source)), extensions))
     }
 
+    pub fn supplied_bearer(supplier: TokenSupplier) -> SaslCredentials {
+        SaslCredentials::of(Secret::Supplied(supplier))
+    }
+
     pub fn unsecured_bearer(claims: UnsecuredClaims, extensions: Extensions) -> SaslCredentials {
         SaslCredentials::of(Secret::Unsecured(Arc::new(claims), extensions))
     }
@@ -71,7 +80,7 @@ impl SaslCredentials {
         match &self.secret {
             Secret::Plain { .. } => Mechanism::Plain,
             Secret::Scram(account) => Mechanism::Scram(account.mechanism),
-            Secret::Bearer(..) | Secret::Unsecured(..) => Mechanism::OauthBearer,
+            Secret::Bearer(..) | Secret::Supplied(_) | Secret::Unsecured(..) => Mechanism::OauthBearer,
         }
     }
 
@@ -91,6 +100,7 @@ impl SaslCredentials {
             Secret::Plain { name, .. } => Some(name.clone()),
             Secret::Scram(_) => self.scram_password().map(|(name, _)| name.into()),
             Secret::Bearer(tokens, _) => tokens.subject(),
+            Secret::Supplied(_) => None,
             Secret::Unsecured(claims, _) => claims.token(wall_time()).subject,
         }
     }
@@ -113,19 +123,30 @@ impl SaslCredentials {
         PipelinedExchange::start_renewing(stream, client_id, max_response_bytes, session)
     }
 
+    /// The current OAuth token.
+    ///
+    /// # Errors
+    /// The provider issues no token, or these credentials are a password.
+    pub async fn token(&self) -> io::Result<Arc<str>> {
+        match &self.secret {
+            Secret::Plain { .. } | Secret::Scram(_) => Err(rejected("sasl.mechanism is not OAUTHBEARER".to_owned())),
+            Secret::Bearer(tokens, _) => match tokens.current().await {
+                Ok(token) => Ok(token.text),
+                Err(error) => Err(io::Error::new(error.kind(), format!("no OAuth token from {error}"))),
+            },
+            Secret::Supplied(supplier) => supplier().await,
+            Secret::Unsecured(claims, _) => Ok(claims.token(wall_time()).text),
+        }
+    }
+
     pub(crate) async fn begin(&self) -> io::Result<(ClientAuthenticator, Vec<u8>)> {
         Ok(match &self.secret {
             Secret::Plain { name, password } => ClientAuthenticator::plain(name, password),
             Secret::Scram(account) => ClientAuthenticator::scram(account.clone(), &mut rand::rng()),
-            Secret::Bearer(tokens, extensions) => {
-                let token = tokens.current().await;
-                let token =
-                    token.map_err(|error| io::Error::new(error.kind(), format!("no OAuth token from {error}")))?;
-                ClientAuthenticator::bearer(&token.text, extensions)
+            Secret::Bearer(_, extensions) | Secret::Unsecured(_, extensions) => {
+                ClientAuthenticator::bearer(&self.token().await?, extensions)
             }
-            Secret::Unsecured(claims, extensions) => {
-                ClientAuthenticator::bearer(&claims.token(wall_time()).text, extensions)
-            }
+            Secret::Supplied(_) => ClientAuthenticator::bearer(&self.token().await?, &Extensions::default()),
         })
     }
 

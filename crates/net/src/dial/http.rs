@@ -1,5 +1,5 @@
-//! The HTTP/1.1 client. Each request opens a connection to the URL's own host: no proxy is used and
-//! no redirect is followed.
+//! The HTTP/1.1 client. Each request opens a connection to the URL's own host, or to a proxy that the caller
+//! names. No redirect is followed, and the environment's proxy variables are ignored.
 
 use std::error::Error;
 use std::net::SocketAddr;
@@ -11,7 +11,7 @@ use bytes::Bytes;
 use hyper::{Method, StatusCode, Uri};
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Client, RequestBuilder, redirect};
+use reqwest::{Client, Proxy, RequestBuilder, Url, redirect};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
@@ -29,6 +29,7 @@ pub struct HttpClient {
     uri: Uri,
     tls: Option<Arc<ClientTls>>,
     limits: HttpLimits,
+    proxy: Option<Arc<Proxy>>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -77,7 +78,20 @@ impl HttpClient {
             }
             _ => return Err(NO_URL.to_owned()),
         };
-        Ok(HttpClient { uri, tls, limits })
+        Ok(HttpClient { uri, tls, limits, proxy: None })
+    }
+
+    /// Sends all requests through the outbound proxy at `url`, if there is one.
+    pub(super) fn through(self, url: Option<&str>) -> Result<HttpClient, String> {
+        let Some(url) = url else { return Ok(self) };
+        let proxy = Url::parse(url).ok().filter(|url| url.scheme() == "http").and_then(|url| Proxy::all(url).ok());
+        let proxy = proxy.ok_or("the proxy's URL must have the form http://[USER:PASSWORD@]HOST:PORT")?;
+        Ok(HttpClient { proxy: Some(Arc::new(proxy)), ..self })
+    }
+
+    /// A client for another URL, with the same truststore and proxy.
+    pub(super) fn at(&self, url: &Url) -> Result<HttpClient, String> {
+        Ok(HttpClient { uri: url.as_str().parse().map_err(|_| NO_URL)?, ..self.clone() })
     }
 
     /// Sends a POST if there is a body, or else a GET, without retries. `below` is an encoded path and query to append
@@ -160,6 +174,10 @@ impl HttpClient {
                 connected.notify_one();
                 connection
             }));
+        let builder = match &self.proxy {
+            Some(proxy) => builder.proxy(Proxy::clone(proxy)),
+            None => builder,
+        };
         Ok(builder.build()?)
     }
 }

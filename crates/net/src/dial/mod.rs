@@ -3,6 +3,7 @@
 mod auth;
 mod dialer;
 mod http;
+mod oidc;
 mod provider;
 mod tokens;
 
@@ -18,9 +19,10 @@ use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
 
-pub use self::auth::SaslCredentials;
+pub use self::auth::{SaslCredentials, TokenSupplier};
 use self::dialer::DIALER;
 pub use self::http::{HttpClient, HttpError, HttpLimits};
+pub use self::oidc::{OidcError, OidcProvider, secure_url};
 pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Provider, ProviderTimeouts};
 pub use self::tokens::TokenSource;

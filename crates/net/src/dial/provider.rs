@@ -84,6 +84,18 @@ impl Provider {
         Ok(Provider { location: Location::Web(client), timeouts, redaction: Redaction::default() })
     }
 
+    /// Sends all requests through the outbound proxy at `url`, if there is one.
+    ///
+    /// # Errors
+    /// The URL is invalid. The message does not quote it.
+    pub fn through(self, url: Option<&str>) -> Result<Provider, String> {
+        let location = match self.location {
+            Location::Web(client) => Location::Web(client.through(url)?),
+            file @ Location::File(_) => file,
+        };
+        Ok(Provider { location, ..self })
+    }
+
     #[must_use]
     pub fn with_redaction(self, redaction: Redaction) -> Provider {
         Provider { redaction, ..self }

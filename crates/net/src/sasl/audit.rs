@@ -15,22 +15,24 @@ const MAX_SHOWN_CHARACTERS: usize = 300;
 
 /// The origin and mechanism of an authentication attempt.
 #[derive(Clone, Copy)]
-pub(super) struct Attempt<'a> {
+pub struct Attempt<'a> {
     pub listener: &'a str,
     pub address: Option<IpAddr>,
     pub mechanism: &'a str,
 }
 
 /// Logs the authentications on one listener.
-pub(super) struct AuthenticationLog {
+pub struct AuthenticationLog {
     failures: SharedLogLimiter,
 }
 
-impl AuthenticationLog {
-    pub fn new() -> AuthenticationLog {
+impl Default for AuthenticationLog {
+    fn default() -> AuthenticationLog {
         AuthenticationLog { failures: SharedLogLimiter::new(MAX_FAILURES) }
     }
+}
 
+impl AuthenticationLog {
     pub fn log_success(&self, attempt: Attempt<'_>, identity: &Identity) {
         tracing::info!(
             target: TARGET,
@@ -38,6 +40,7 @@ impl AuthenticationLog {
             address = attempt.address.map(|address| address.to_string()),
             listener = attempt.listener,
             mechanism = attempt.mechanism,
+            groups = Some(identity.groups.names().join(", ")).filter(|names| !names.is_empty()),
             delegation_token = identity.is_by_token.then_some(true),
             "audit: login accepted"
         );

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, Sa
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
 use raftsman_sasl::{Identity, Mechanism, Rejection, ServerAuthenticator, ServerStep};
-use raftsman_types::{ErrorCode, Principal};
+use raftsman_types::{ErrorCode, Principal, UserGroups};
 use tokio::time::Instant;
 
 use super::audit::Attempt;
@@ -55,6 +55,7 @@ enum Progress {
 
 struct Session {
     principal: Principal,
+    groups: UserGroups,
     mechanism: Mechanism,
     is_by_token: bool,
     ends: Option<Instant>,
@@ -81,6 +82,11 @@ impl Authenticator {
     /// The client's principal after authentication.
     pub fn principal(&self) -> Option<&Principal> {
         self.session.as_ref().map(|session| &session.principal)
+    }
+
+    /// The groups of the latest authentication.
+    pub fn groups(&self) -> UserGroups {
+        self.session.as_ref().map(|session| session.groups.clone()).unwrap_or_default()
     }
 
     /// The number of successful authentications, including re-authentications.
@@ -254,7 +260,11 @@ impl Authenticator {
         let attempt = self.attempt(mechanism.name());
         match &self.session {
             None => self.server.log.log_success(attempt, identity),
-            Some(old) if old.principal == principal && old.is_by_token == is_by_token => {}
+            Some(old) if old.principal == principal && old.is_by_token == is_by_token => {
+                if old.groups != identity.groups {
+                    self.server.log.log_success(attempt, identity);
+                }
+            }
             Some(old) => {
                 let [old, new] = [&old.principal, &principal].map(|it| it.to_string().replacen(':', ".", 1));
                 let message = format!("Cannot change principals during re-authentication from {old}: {new}");
@@ -264,8 +274,13 @@ impl Authenticator {
         }
         let limits = [self.server.session_lifetime(mechanism), identity.expires.map(time_until)];
         let lifetime = limits.into_iter().flatten().min().map(|lifetime| lifetime.clamp(LIFETIMES.0, LIFETIMES.1));
-        self.session =
-            Some(Session { principal, mechanism, is_by_token, ends: lifetime.map(|lifetime| now + lifetime) });
+        self.session = Some(Session {
+            principal,
+            groups: identity.groups.clone(),
+            mechanism,
+            is_by_token,
+            ends: lifetime.map(|lifetime| now + lifetime),
+        });
         self.stage = Stage::Begins;
         self.authentications += 1;
         Ok(lifetime)

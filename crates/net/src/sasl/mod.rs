@@ -9,8 +9,9 @@ mod authenticator;
 mod server;
 mod signing_keys;
 
+pub use audit::{Attempt, AuthenticationLog};
 pub(crate) use authenticator::{Authenticator, Step};
-pub use server::{SaslServer, SaslSettings};
-pub use signing_keys::KeySource;
+pub use server::{SaslServer, SaslSettings, TokenRejection};
 #[cfg(test)]
 pub(crate) use signing_keys::REFETCH_PAUSE;
+pub use signing_keys::{KeySource, KeysAtStartup};

@@ -5,9 +5,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_sasl::{
-    AuthContext, Credentials, Identity, Mechanism, ScramUsers, ServerAuthenticator, ServerStep, TokenRules, Verifier,
+    AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, Rejection, ScramUsers, ServerAuthenticator,
+    ServerStep, TokenRules, Trust, Verifier,
 };
-use raftsman_types::CollectMap;
+use raftsman_types::{CollectMap, ScramMechanism, UserGroups};
 use tokio::sync::Semaphore;
 
 use super::audit::{Attempt, AuthenticationLog};
@@ -60,6 +61,22 @@ impl fmt::Debug for SaslSettings {
     }
 }
 
+/// Why a bearer token is not accepted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TokenRejection {
+    /// The audit log has the cause.
+    Invalid,
+    /// The token may be valid, but the provider's signing keys are not loaded yet.
+    NoKeys,
+}
+
+/// What a listener has to know about the node's other listeners.
+#[derive(Default)]
+struct NodeFacts {
+    names: NodeNames,
+    has_groups: bool,
+}
+
 /// Verifies credentials for all connections of one listener.
 pub struct SaslServer {
     pub max_receive_bytes: usize,
@@ -68,6 +85,9 @@ pub struct SaslServer {
     verifier: Verifier,
     credentials: OnceLock<Arc<dyn Credentials>>,
     keys: Option<SigningKeys>,
+    node: OnceLock<NodeFacts>,
+    /// Whether nodes authenticate to this listener with OAuth tokens.
+    has_node_tokens: bool,
     pub(super) log: AuthenticationLog,
     /// Held while a password is hashed, so that a flood of authentication attempts occupies only one thread.
     salting: Arc<Semaphore>,
@@ -77,7 +97,7 @@ impl SaslServer {
     /// Creates the server. If an OAuth provider is configured, blocks until its signing keys are fetched.
     ///
     /// # Errors
-    /// `KeySource::is_required` is set, and the signing keys cannot be fetched.
+    /// The signing keys are required, and cannot be fetched.
     pub fn start(settings: SaslSettings) -> Result<SaslServer, String> {
         let keys = settings.token_keys.clone().map(SigningKeys::start).transpose()?;
         Ok(SaslServer::new(settings, keys))
@@ -97,7 +117,9 @@ impl SaslServer {
             verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
             credentials: OnceLock::new(),
             keys,
-            log: AuthenticationLog::new(),
+            node: OnceLock::new(),
+            has_node_tokens: settings.own.is_some_and(|own| own.mechanism() == Mechanism::OauthBearer),
+            log: AuthenticationLog::default(),
             salting: Arc::new(Semaphore::new(1)),
         }
     }
@@ -105,6 +127,24 @@ impl SaslServer {
     /// Provides the users and delegation tokens from the metadata. Only the first call has an effect.
     pub fn use_credentials(&self, credentials: Arc<dyn Credentials>) {
         self.credentials.get_or_init(|| credentials);
+    }
+
+    /// Provides the node's own user names, and whether its console or any of its listeners reads groups from tokens.
+    /// Only the first call has an effect.
+    pub fn use_node_facts(&self, names: NodeNames, has_groups: bool) {
+        self.node.get_or_init(|| NodeFacts { names, has_groups });
+    }
+
+    pub fn has_groups_claim(&self) -> bool {
+        self.verifier.tokens.as_ref().is_some_and(|rules| rules.groups_claim.is_some())
+    }
+
+    pub fn takes_signed_tokens(&self) -> bool {
+        self.signed_token_rules().is_some()
+    }
+
+    fn signed_token_rules(&self) -> Option<&TokenRules> {
+        self.verifier.tokens.as_ref().filter(|rules| matches!(rules.trust, Trust::Signed { .. }))
     }
 
     pub fn mechanisms(&self) -> impl Iterator<Item = Mechanism> {
@@ -134,8 +174,7 @@ impl SaslServer {
         let attempt = |mechanism| Attempt { listener, address: from, mechanism };
         for server in servers {
             if let Some(mechanism) = server.clone().mechanism_with(name.to_owned(), password.to_owned()).await {
-                let identity = Identity { name: name.into(), is_by_token: false, expires: None };
-                server.log.log_success(attempt(mechanism.name()), &identity);
+                server.log.log_success(attempt(mechanism.name()), &Identity::user(name));
                 return true;
             }
         }
@@ -143,6 +182,62 @@ impl SaslServer {
             server.log.log_failure(attempt(""), Some(name), "no such user, or a wrong password");
         }
         false
+    }
+
+    /// Checks a bearer token that was sent to an HTTP listener, and writes one audit log line. The first of `servers`
+    /// for which the token was issued decides. Those with a groups claim come first, so that no DENY is missed.
+    ///
+    /// # Errors
+    /// The token is unsigned, names a node, or is not accepted.
+    pub fn check_token(
+        servers: &[Arc<SaslServer>],
+        token: &str,
+        listener: &str,
+        from: Option<IpAddr>,
+    ) -> Result<Identity, TokenRejection> {
+        let attempt = Attempt { listener, address: from, mechanism: Mechanism::OauthBearer.name() };
+        let with_groups = |has: bool| servers.iter().filter(move |server| server.has_groups_claim() == has);
+        let mut failure: Option<(&Arc<SaslServer>, Rejection)> = None;
+        for server in with_groups(true).chain(with_groups(false)) {
+            let Some(rules) = server.signed_token_rules() else { continue };
+            if server.awaits_keys() {
+                server.log.log_failure(attempt, None, "the provider's signing keys (JWKS) are not loaded yet");
+                return Err(TokenRejection::NoKeys);
+            }
+            let bad = match server.verify_bearer(rules, token) {
+                Ok(identity) => {
+                    server.log.log_success(attempt, &identity);
+                    return Ok(identity);
+                }
+                Err(bad) => bad,
+            };
+            // Only a listener that could verify the signature knows the name, and its reason is the most useful.
+            if failure.is_none() || bad.is_final || bad.rejection.name.is_some() {
+                failure = Some((server, bad.rejection));
+            }
+            if bad.is_final {
+                break;
+            }
+        }
+        if let Some((server, rejection)) = failure {
+            server.log.log_failure(attempt, rejection.name.as_deref(), &rejection.reason);
+        }
+        Err(TokenRejection::Invalid)
+    }
+
+    fn verify_bearer(&self, rules: &TokenRules, token: &str) -> Result<Identity, BadToken> {
+        let finally = |rejection: Rejection| BadToken { is_final: true, ..BadToken::from(rejection) };
+        if token.len() > self.max_receive_bytes {
+            return Err(finally(Rejection::because("the token exceeds sasl.server.max.receive.size")));
+        }
+        let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
+        let checked = rules.check(token, &keys, wall_time());
+        if let (Err(BadToken { is_key_unknown: true, .. }), Some(keys)) = (&checked, &self.keys) {
+            keys.refetch();
+        }
+        let identity = checked?;
+        self.node_facts().names.check(&identity.name).map_err(finally)?;
+        Ok(identity)
     }
 
     /// Checks whether this listener would accept `auth`, by running the SASL exchange in memory.
@@ -206,7 +301,34 @@ impl SaslServer {
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
             keys.refetch();
         }
-        step
+        match step {
+            ServerStep::Accepted(response, identity) => self.admit(response, identity),
+            step => step,
+        }
+    }
+
+    /// Applies the rules that come with groups to a client whose credentials are valid.
+    fn admit(&self, response: Vec<u8>, mut identity: Identity) -> ServerStep {
+        let node = self.node_facts();
+        let is_oauth = !identity.is_by_token && identity.expires.is_some();
+        if is_oauth
+            && self.has_groups_claim()
+            && !self.has_node_tokens
+            && let Err(rejection) = node.names.check(&identity.name)
+        {
+            return ServerStep::BadToken { rejection: BadToken::from(rejection).rejection, is_key_unknown: false };
+        }
+        // A delegation token does not record whether its owner is a user of the provider.
+        let has_password =
+            |mechanism| self.credentials().is_some_and(|it| it.user(mechanism, &identity.name).is_some());
+        if identity.is_by_token && node.has_groups && !ScramMechanism::ALL.into_iter().any(has_password) {
+            identity.groups = UserGroups::UNKNOWN;
+        }
+        ServerStep::Accepted(response, identity)
+    }
+
+    fn node_facts(&self) -> &NodeFacts {
+        self.node.get_or_init(NodeFacts::default)
     }
 
     fn credentials(&self) -> Option<&dyn Credentials> {

@@ -20,8 +20,17 @@ pub struct KeySource {
     pub provider: Provider,
     /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub refresh: Duration,
-    /// Whether startup fails if the keys cannot be fetched.
-    pub is_required: bool,
+    pub at_startup: KeysAtStartup,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeysAtStartup {
+    /// Startup fails if the keys cannot be fetched, as in Kafka.
+    Required,
+    /// Startup waits for the keys, but continues if they cannot be fetched.
+    Awaited,
+    /// Startup does not wait.
+    InBackground,
 }
 
 /// The current keys. Dropping this value stops the refresh thread.
@@ -31,14 +40,15 @@ pub(super) struct SigningKeys {
 }
 
 impl SigningKeys {
-    /// Blocks until the keys are fetched or the retries are exhausted.
+    /// Blocks until the keys are fetched or the retries are exhausted, unless they are fetched in the background.
     pub fn start(source: KeySource) -> Result<SigningKeys, String> {
-        let first = match source.provider.retry_at_startup(|| source.fetch()) {
-            Err(why) if !source.is_required => {
+        let waits = source.at_startup != KeysAtStartup::InBackground;
+        let first = match waits.then(|| source.provider.retry_at_startup(|| source.fetch())) {
+            Some(Err(why)) if source.at_startup == KeysAtStartup::Awaited => {
                 tracing::warn!("OAUTHBEARER authentication fails until signing keys (JWKS) are loaded from {why}");
                 None
             }
-            first => Some(first?),
+            first => first.transpose()?,
         };
         let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);

@@ -19,8 +19,8 @@ use super::{Net, config, serve_as};
 use crate::clock::wall_time;
 use crate::sasl::REFETCH_PAUSE;
 use crate::{
-    Exchange, KeySource, Mechanism, Provider, ProviderTimeouts, SaslCredentials, SaslServer, SaslSettings, Security,
-    Stream, TokenSource, connect,
+    Exchange, KeySource, KeysAtStartup, Mechanism, Provider, ProviderTimeouts, SaslCredentials, SaslServer,
+    SaslSettings, Security, Stream, TokenSource, connect,
 };
 
 const KEYS: &str = include_str!("../../../sasl/testdata/keys.json");
@@ -69,14 +69,23 @@ impl Listener {
     }
 
     fn with_keys(provider: Provider) -> Listener {
-        Listener::with_source(KeySource { provider, refresh: Duration::from_secs(3600), is_required: true })
+        Listener::with_source(KeySource {
+            provider,
+            refresh: Duration::from_secs(3600),
+            at_startup: KeysAtStartup::Required,
+        })
     }
 
     fn with_source(keys: KeySource) -> Listener {
         let trust = Trust::Signed { issuer: Some("issuer".into()), audiences: vec!["kafka".into()] };
         Listener::start(SaslSettings {
             mechanisms: vec![(Mechanism::OauthBearer, None)],
-            token_rules: Some(TokenRules { trust, subject_claim: "sub".into(), clock_skew: Duration::ZERO }),
+            token_rules: Some(TokenRules {
+                trust,
+                groups_claim: None,
+                subject_claim: "sub".into(),
+                clock_skew: Duration::ZERO,
+            }),
             token_keys: Some(keys),
             ..SaslSettings::plain(&[])
         })
@@ -239,7 +248,11 @@ fn an_unknown_key_is_fetched_but_not_for_each_token() {
 fn without_keys_a_token_is_neither_accepted_nor_rejected_for_good() {
     let auth = bearer(Endpoint::start(&[(200, &token_response())], None).provider());
     let optional = |keys: Endpoint| {
-        Listener::with_source(KeySource { provider: keys.provider(), refresh: LIMIT * 60, is_required: false })
+        Listener::with_source(KeySource {
+            provider: keys.provider(),
+            refresh: LIMIT * 60,
+            at_startup: KeysAtStartup::Awaited,
+        })
     };
     let error = optional(Endpoint::start(&[(404, "")], None)).authenticate(&auth).err().unwrap();
     assert_ne!(error.kind(), io::ErrorKind::PermissionDenied, "{error}");

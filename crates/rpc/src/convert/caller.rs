@@ -1,6 +1,6 @@
 //! The caller of a request that is forwarded to the active controller.
 
-use raftsman_types::{Caller, Principal};
+use raftsman_types::{Caller, Principal, UserGroups};
 
 use super::ConvertError;
 use crate::controller::ForwardRequest;
@@ -22,6 +22,8 @@ pub fn caller_to_pb(caller: &Caller) -> ForwardRequest {
         client_address: caller.host(),
         client_id: caller.client_id.as_deref().unwrap_or_default().to_owned(),
         is_by_token: caller.is_by_token,
+        groups: caller.groups.names().to_vec(),
+        has_unknown_groups: caller.groups.is_unknown(),
         ..Default::default()
     }
 }
@@ -42,7 +44,8 @@ pub fn caller_from_pb(request: &ForwardRequest) -> Result<Caller, ConvertError> 
     };
     let listener = (!request.listener.is_empty()).then(|| request.listener.as_str().into());
     let client_id = (!request.client_id.is_empty()).then(|| request.client_id.as_str().into());
-    Ok(Caller { principal, address, listener, client_id, is_by_token: request.is_by_token })
+    let groups = if request.has_unknown_groups { UserGroups::UNKNOWN } else { UserGroups::new(request.groups.clone()) };
+    Ok(Caller { principal, groups, address, listener, client_id, is_by_token: request.is_by_token })
 }
 
 #[cfg(test)]

@@ -523,6 +523,12 @@ pub struct ForwardRequest {
     /// The client has logged in with a delegation token.
     #[prost(bool, tag = "10")]
     pub is_by_token: bool,
+    /// The client's groups, without "Group:". Nodes may ignore them below raftsman.metadata.version 6.
+    #[prost(string, repeated, tag = "11")]
+    pub groups: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The client may be in any group.
+    #[prost(bool, tag = "12")]
+    pub has_unknown_groups: bool,
     /// The sender has an authorizer that restricts this client. A controller without one denies the request.
     #[prost(bool, tag = "20")]
     pub needs_authorizer: bool,

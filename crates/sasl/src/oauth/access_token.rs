@@ -34,6 +34,11 @@ impl TokenRequest {
         }
     }
 
+    /// Encodes the body of a request with another grant.
+    pub fn encode_form(fields: &[(&str, &str)]) -> String {
+        form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
+    }
+
     /// The error code in a provider's error response, such as `invalid_client`. The rest of it is left out,
     /// because some providers quote the request.
     pub fn error_in(response: &[u8]) -> Option<String> {

@@ -2,8 +2,10 @@ use std::time::Duration;
 
 use raftsman_types::WallTime;
 
+use super::groups::GroupsClaim;
 use super::jwt::Jwt;
 use super::key_set::{KeySet, Unverified};
+use super::user_name;
 use crate::outcome::{Identity, Rejection};
 
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
@@ -15,6 +17,7 @@ pub struct TokenRules {
     pub trust: Trust,
     /// The claim that holds the user's name.
     pub subject_claim: String,
+    pub groups_claim: Option<GroupsClaim>,
     pub clock_skew: Duration,
 }
 
@@ -31,21 +34,27 @@ pub enum Trust {
     Unsecured { scope_claim: String, required_scopes: Vec<String> },
 }
 
-pub(crate) struct BadToken {
+pub struct BadToken {
     pub rejection: Rejection,
     pub is_key_unknown: bool,
+    /// Whether the token has the expected signature, issuer and audience, so that no other rules should be tried.
+    pub is_final: bool,
+}
+
+impl From<Rejection> for BadToken {
+    fn from(rejection: Rejection) -> BadToken {
+        let rejection = Rejection { message: Some(INVALID_TOKEN), ..rejection };
+        BadToken { rejection, is_key_unknown: false, is_final: false }
+    }
 }
 
 fn invalid(reason: impl Into<String>) -> BadToken {
-    BadToken {
-        rejection: Rejection { message: Some(INVALID_TOKEN), ..Rejection::because(reason) },
-        is_key_unknown: false,
-    }
+    Rejection::because(reason).into()
 }
 
 impl TokenRules {
     /// The reasons quote claims only after the signature has been checked.
-    pub(crate) fn check(&self, token: &str, keys: &KeySet, now: WallTime) -> Result<Identity, BadToken> {
+    pub fn check(&self, token: &str, keys: &KeySet, now: WallTime) -> Result<Identity, BadToken> {
         let jwt = Jwt::read(token).ok_or_else(|| invalid("the token is not a JWT"))?;
         if jwt.header.contains_key("crit") {
             return Err(invalid("the token has critical extensions"));
@@ -59,9 +68,22 @@ impl TokenRules {
         let claim = &self.subject_claim;
         let name =
             jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user name in its claim {claim}")))?;
-        let expires = self.check_purpose(&jwt).and_then(|()| self.check_times(&jwt, now));
-        let expires = expires.map_err(|bad| BadToken { rejection: bad.rejection.of(name), ..bad })?;
-        Ok(Identity { expires: Some(expires), ..Identity::user(name) })
+        self.check_purpose(&jwt).map_err(|bad| BadToken { rejection: bad.rejection.of(name), ..bad })?;
+        self.identify(&jwt, name, now).map_err(|bad| BadToken {
+            rejection: bad.rejection.of(name),
+            is_final: true,
+            ..bad
+        })
+    }
+
+    fn identify(&self, jwt: &Jwt<'_>, name: &str, now: WallTime) -> Result<Identity, BadToken> {
+        let mut identity = Identity { expires: Some(self.check_times(jwt, now)?), ..Identity::user(name) };
+        // Without a groups claim, a listener accepts the same names as Kafka.
+        if let Some(claim) = &self.groups_claim {
+            user_name::check_claim(jwt, &self.subject_claim).map_err(invalid)?;
+            identity.groups = claim.read(&jwt.claims).map_err(invalid)?;
+        }
+        Ok(identity)
     }
 
     fn check_purpose(&self, jwt: &Jwt<'_>) -> Result<(), BadToken> {
@@ -84,7 +106,7 @@ impl TokenRules {
                 let Some(missing) = required_scopes.iter().find(|scope| !has(scope)) else { return Ok(()) };
                 let reason = format!("the token lacks the scope {missing}");
                 let rejection = Rejection { message: Some(INSUFFICIENT_SCOPE), ..Rejection::because(reason) };
-                Err(BadToken { rejection, is_key_unknown: false })
+                Err(BadToken { rejection, is_key_unknown: false, is_final: false })
             }
         }
     }

@@ -97,8 +97,11 @@ impl ScramUsers {
         let (identity, accepted): (_, Vec<ScramCredential>) = if challenge.is_token {
             let token = credentials.and_then(|credentials| credentials.token(name));
             let accepted = token.iter().map(|token| of_password(&token.password)).collect();
-            let identity =
-                token.map(|token| Identity { name: token.owner, is_by_token: true, expires: Some(token.expires) });
+            let identity = token.map(|token| Identity {
+                is_by_token: true,
+                expires: Some(token.expires),
+                ..Identity::user(&token.owner)
+            });
             (identity, accepted)
         } else {
             let stored = credentials.and_then(|credentials| credentials.user(mechanism, name));

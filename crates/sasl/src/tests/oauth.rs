@@ -17,7 +17,7 @@ const TOKENS: &str = include_str!("../../testdata/tokens.txt");
 const SECONDS: i64 = NOW.0 / 1000;
 
 fn rules(trust: Trust) -> TokenRules {
-    TokenRules { trust, subject_claim: "sub".to_owned(), clock_skew: Duration::from_secs(30) }
+    TokenRules { trust, groups_claim: None, subject_claim: "sub".to_owned(), clock_skew: Duration::from_secs(30) }
 }
 
 fn signed() -> TokenRules {
@@ -175,4 +175,46 @@ fn keys_are_read_as_by_kafka() {
     assert!(authenticate(signed(), &found, &token(json!({}), json!({}))).is_ok() && !found.has_unsupported_curve());
     assert!(keys(json!({"key_ops": ["encrypt"]})).is_err());
     assert!(KeySet::read(KEYS.replace("P-384", "P-521").as_bytes()).unwrap().has_unsupported_curve());
+}
+
+#[test]
+fn groups_are_read_whole_or_the_token_is_rejected() {
+    for (claim, claims, expected) in [
+        ("groups", json!({"groups": ["b", " a", "b"]}), Ok(" a|b")),
+        ("groups", json!({"groups": "a,b"}), Ok("a,b")),
+        ("groups", json!({}), Ok("")),
+        ("https://a.example/roles", json!({"https://a.example/roles": ["a"]}), Ok("a")),
+        ("$.realm.roles", json!({"realm": {"roles": ["a"]}}), Ok("a")),
+        ("roles", json!({"roles": ["a"], "_claim_names": {"groups": "source"}}), Ok("a")),
+        ("realm.roles", json!({"realm": {"roles": ["a"]}}), Err("$.realm.roles")),
+        ("$.realm.roles", json!({"realm": [{"roles": ["a"]}]}), Err("not a list")),
+        ("groups", json!({"groups": ["a", 1]}), Err("not a list")),
+        ("groups", json!({"hasgroups": true}), Err("app roles")),
+    ] {
+        let rules = TokenRules { groups_claim: Some(GroupsClaim::parse(claim).unwrap()), ..signed() };
+        match (authenticate(rules, &keys(json!({})).unwrap(), &token(json!({}), claims)), expected) {
+            (Ok(identity), Ok(names)) => assert_eq!(identity.groups.names().join("|"), names),
+            (Err(rejection), Err(why)) => assert!(rejection.reason.contains(why), "{rejection:?}"),
+            other => panic!("{claim}: {other:?}"),
+        }
+    }
+    let member = token(json!({}), json!({"groups": ["a"]}));
+    assert!(authenticate(signed(), &keys(json!({})).unwrap(), &member).unwrap().groups.is_none(), "off by default");
+}
+
+#[test]
+fn an_unverified_email_address_is_no_user_name() {
+    let rules = IdTokenRules {
+        issuer: "issuer".to_owned(),
+        client_id: "console".to_owned(),
+        user_claim: "email".to_owned(),
+        groups_claim: None,
+        clock_skew: Duration::ZERO,
+        node_names: NodeNames::default(),
+    };
+    let is_accepted = |verified: Value| {
+        let claims = json!({"aud": "console", "nonce": "n", "email": "a@b", "email_verified": verified});
+        rules.check(&token(json!({}), claims), "n", &keys(json!({})).unwrap(), NOW).is_ok()
+    };
+    assert_eq!([json!(true), json!(false), json!("false")].map(is_accepted), [true, false, false]);
 }

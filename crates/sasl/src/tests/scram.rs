@@ -107,7 +107,7 @@ fn a_token_authenticates_as_its_owner_until_it_expires() {
     let with = |id: &str, of: &str, is_token| {
         authenticate(ScramAccount::new(Sha256, id, &token_password(&token_hmac(b"key", of)), is_token), METADATA)
     };
-    let owner = Identity { name: "ann".into(), is_by_token: true, expires: Some(WallTime(NOW.0 + 1)) };
+    let owner = Identity { is_by_token: true, expires: Some(WallTime(NOW.0 + 1)), ..Identity::user("ann") };
     assert_eq!(with("valid", "valid", true), Ok(owner));
     for (id, of, is_token) in
         [("expired", "expired", true), ("valid", "x", true), ("x", "x", true), ("valid", "valid", false)]

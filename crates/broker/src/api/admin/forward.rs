@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
-use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, check_user_groups};
 use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_protocol::{Message, Reader, Request, Str, Writer};
 use raftsman_rpc::controller::administer_request::Operation;
@@ -130,7 +130,7 @@ pub(crate) async fn ask<R: Forwarded>(
 /// Whether the controller has to check the caller's permissions for a forwarded request.
 ///
 /// # Errors
-/// The check is needed, but the controller may run an older release without ACLs, which would allow the request.
+/// The check is needed, but the controller may run an older release that ignores ACLs or groups.
 pub(super) fn needs_authorizer(
     authorizer: &Authorizer,
     image: &MetadataImage,
@@ -143,6 +143,10 @@ pub(super) fn needs_authorizer(
              kafka-features upgrade --feature {RAFTSMAN_METADATA_VERSION}=1."
         );
         return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, message));
+    }
+    if is_needed {
+        check_user_groups(image, &caller.groups)
+            .map_err(|why| Outcome::of(ErrorCode::ClusterAuthorizationFailed, why))?;
     }
     Ok(is_needed)
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use raftsman_protocol::messages::fetch::FetchRequest;
-use raftsman_types::Principal;
+use raftsman_types::{Principal, UserGroups};
 
 use super::Session;
 use crate::api::Context;
@@ -22,6 +22,7 @@ pub(super) struct Validity {
 #[derive(PartialEq)]
 struct Scope {
     principal: Principal,
+    groups: UserGroups,
     /// Covers ACLs, topic settings and the ISR.
     metadata_version: u64,
     version: i16,
@@ -41,6 +42,7 @@ impl Session {
     pub(super) fn revalidate(&mut self, ctx: &Context, request: &FetchRequest, version: i16) {
         let scope = Scope {
             principal: ctx.caller.principal.clone(),
+            groups: ctx.caller.groups.clone(),
             metadata_version: ctx.state.metadata.load().version,
             version,
             isolation_level: request.isolation_level,
@@ -61,7 +63,13 @@ mod tests {
 
     #[test]
     fn sent_offsets_expire_and_are_not_for_another_principal() {
-        let scope = |principal| Scope { principal, metadata_version: 1, version: 16, isolation_level: 0 };
+        let scope = |principal| Scope {
+            principal,
+            groups: UserGroups::NONE,
+            metadata_version: 1,
+            version: 16,
+            isolation_level: 0,
+        };
         let now = Instant::now();
         let validity = Validity { scope: scope(Principal::Node), until: now + MAX_AGE };
         assert!(validity.covers(&scope(Principal::Node), now));

@@ -6,6 +6,7 @@ use std::iter::repeat;
 use std::sync::Arc;
 
 use raftsman_metadata::DelegationToken;
+use raftsman_protocol::ApiKey;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_delegation_token::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse,
@@ -53,7 +54,9 @@ pub async fn expire(
 }
 
 async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16) -> Result<R::Response, CloseReason> {
-    if requester(ctx).is_some() {
+    // A delegation token would outlive its owner's membership in the groups.
+    let loses_groups = R::KEY == ApiKey::CreateDelegationToken && !ctx.caller.groups.is_none();
+    if requester(ctx).is_some() && !loses_groups {
         return forward(ctx, request, version).await;
     }
     let error_code = ErrorCode::DelegationTokenRequestNotAllowed.code().into();

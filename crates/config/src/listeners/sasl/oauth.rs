@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use raftsman_net::{KeySource, Provider, ProviderTimeouts, SaslCredentials, TokenSource};
-use raftsman_sasl::{Extensions, TokenRequest, TokenRules, Trust, UnsecuredClaims};
+use raftsman_net::{KeySource, KeysAtStartup, Provider, ProviderTimeouts, SaslCredentials, TokenSource};
+use raftsman_sasl::{Extensions, GroupsClaim, TokenRequest, TokenRules, Trust, UnsecuredClaims};
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{Setting, node};
 
@@ -48,8 +48,11 @@ pub(super) fn token_checks(
     options: &Options,
     is_required: bool,
 ) -> Result<(TokenRules, Option<KeySource>), String> {
+    let key = node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME;
+    let groups_claim = values.text(key).map(|text| GroupsClaim::parse(&text)).transpose();
+    let groups_claim = groups_claim.map_err(|expected| format!("{key} must be {expected}"))?;
     if values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() == Some(UNSECURED_VALIDATOR) {
-        return Ok((unsecured_rules(options)?, None));
+        return Ok((unsecured_rules(options, groups_claim)?, None));
     }
     check_class(values, node::SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS)?;
     let backoffs = [
@@ -83,10 +86,18 @@ pub(super) fn token_checks(
     let rules = TokenRules {
         trust: Trust::Signed { issuer, audiences },
         subject_claim: values.text(node::SASL_OAUTHBEARER_SUB_CLAIM_NAME).unwrap_or_default(),
+        groups_claim,
         clock_skew: Duration::from_secs(skew_seconds.try_into().unwrap_or(0)),
     };
     let refresh = values.millis(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?.unwrap_or_default();
-    Ok((rules, Some(KeySource { provider, refresh: refresh.max(MIN_KEYS_REFRESH), is_required })))
+    // With only Kafka's settings, startup waits for the provider as Kafka's does.
+    let serves_people = rules.groups_claim.is_some() || values.text(node::CONSOLE_OIDC_ISSUER).is_some();
+    let at_startup = match is_required {
+        _ if serves_people && !provider.is_file() => KeysAtStartup::InBackground,
+        true => KeysAtStartup::Required,
+        false => KeysAtStartup::Awaited,
+    };
+    Ok((rules, Some(KeySource { provider, refresh: refresh.max(MIN_KEYS_REFRESH), at_startup })))
 }
 
 /// Whether the listener requires signed tokens, and the node has no source of one.
@@ -95,7 +106,7 @@ pub(super) fn lacks_signed_token(values: &impl CredentialValues) -> bool {
         && values.text(node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL).is_none()
 }
 
-fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
+fn unsecured_rules(options: &Options, groups_claim: Option<GroupsClaim>) -> Result<TokenRules, String> {
     let option = |name: &str, default: &str| {
         options.get(&format!("unsecuredValidator{name}")).map_or(default, |value| value.trim()).to_owned()
     };
@@ -105,6 +116,7 @@ fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
     Ok(TokenRules {
         trust: Trust::Unsecured { scope_claim: option("ScopeClaimName", "scope"), required_scopes },
         subject_claim: option("PrincipalClaimName", "sub"),
+        groups_claim,
         clock_skew: Duration::from_millis(skew),
     })
 }
@@ -127,6 +139,8 @@ fn provider(
     let java = values.java_options();
     let ssl = |key: &str| options.get(key).cloned().or_else(|| java.get(key).map(str::to_owned));
     let provider = Provider::new(&text, ssl, timeouts).map_err(|why| format!("{url}: {why}"))?;
+    let provider = provider.through(values.proxy().as_deref());
+    let provider = provider.map_err(|why| format!("{}: {why}", node::SASL_OAUTHBEARER_PROXY_URL))?;
     Ok(Some(provider.with_redaction(values.redaction())))
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftsman_net::Redaction;
 use raftsman_sasl::Mechanism;
 use raftsman_settings::listener::Prefixed;
-use raftsman_settings::{Setting, Value};
+use raftsman_settings::{Setting, Value, node};
 
 use crate::input::{JavaOptions, Settings};
 
@@ -14,6 +14,11 @@ pub(super) trait CredentialValues {
     fn text<T>(&self, setting: Setting<T>) -> Option<String>;
 
     fn java_options(&self) -> JavaOptions;
+
+    /// Only a node's own settings name an outbound proxy, so that the properties of a cluster link cannot.
+    fn proxy(&self) -> Option<String> {
+        None
+    }
 
     fn redaction(&self) -> Redaction {
         Redaction::default()
@@ -51,6 +56,10 @@ impl ListenerValues<'_> {
 }
 
 impl CredentialValues for ListenerValues<'_> {
+    fn proxy(&self) -> Option<String> {
+        self.text(node::SASL_OAUTHBEARER_PROXY_URL)
+    }
+
     fn java_options(&self) -> JavaOptions {
         self.settings.java_options().clone()
     }

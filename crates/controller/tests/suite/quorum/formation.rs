@@ -31,7 +31,7 @@ async fn a_new_cluster_registers_the_features_of_all_its_controllers() {
     let quorum = Quorum::started(3).await;
     let mut client = quorum.nodes[0].client().await;
     let image = crate::quorum::brokers::watch(&mut client, |image| image.controllers.len() == 3).await;
-    assert_eq!(image.feature_level(features::RAFTSMAN_METADATA_VERSION), 5);
+    assert_eq!(image.feature_level(features::RAFTSMAN_METADATA_VERSION), 6);
     assert!(image.controllers.values().all(|registered| *registered == features::supported()));
 }
 

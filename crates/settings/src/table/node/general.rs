@@ -59,6 +59,23 @@ settings! {
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
         "Whether console users may produce records and change topics, groups, users, ACLs and quotas, within their \
          permissions. Defaults to true only if users authenticate and an authorizer enforces ACLs."
+    CONSOLE_URL: String = "console.url", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "URL at which browsers open the console. Single sign-on uses it as the redirect URI."
+    CONSOLE_OIDC_ISSUER: String = "console.oidc.issuer", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "Issuer URL of an OpenID Connect provider. Enables single sign-on to the console."
+    CONSOLE_OIDC_CLIENT_ID: String = "console.oidc.client.id", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "The console's client ID at the provider."
+    CONSOLE_OIDC_CLIENT_SECRET: String = "console.oidc.client.secret", PASSWORD, none, AtStart, Live WhereSet, Raftsman;
+        "The console's client secret."
+    CONSOLE_OIDC_SCOPES: String = "console.oidc.scopes", TEXT, "profile,email", AtStart, Live WhereSet, Raftsman;
+        "Scopes that the console requests besides openid, separated by commas or blanks."
+    CONSOLE_OIDC_USER_CLAIM_NAME: String = "console.oidc.user.claim.name", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "Claim of the ID token that holds the user's name. Defaults to sasl.oauthbearer.sub.claim.name."
+    CONSOLE_OIDC_GROUPS_CLAIM_NAME: String = "console.oidc.groups.claim.name",
+        TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "Claim of the ID token that lists the user's groups. Defaults to sasl.oauthbearer.groups.claim.name."
+    CONSOLE_OIDC_CA_LOCATION: String = "console.oidc.ca.location", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "PEM file with the CA certificates of the provider. Defaults to the system's truststore."
     SCHEMA_REGISTRY_LISTENER: String = "schema.registry.listener", TEXT, none, AtStart, Live WhereSet, Raftsman;
         "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. Disabled by \
          default."

@@ -190,6 +190,13 @@ settings! {
         "Claim of an OAuth token that holds its scope."
     SASL_OAUTHBEARER_SUB_CLAIM_NAME: String = "sasl.oauthbearer.sub.claim.name", TEXT, "sub", AtStart, Live, Kafka;
         "Claim of an OAuth token that holds the user's name."
+    SASL_OAUTHBEARER_GROUPS_CLAIM_NAME: String = "sasl.oauthbearer.groups.claim.name",
+        TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "Claim of an OAuth token that lists the user's groups, for ACLs of the form Group:NAME. Either a name, or a \
+         path such as $.realm_access.roles."
+    SASL_OAUTHBEARER_PROXY_URL: String = "sasl.oauthbearer.proxy.url", PASSWORD, none, AtStart, Live WhereSet, Raftsman;
+        "Outbound proxy for the node's requests to identity providers, including those of the console. The URL may \
+         have a user and a password."
     SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS: String = "sasl.oauthbearer.jwt.retriever.class",
         CLASS, "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", AtStart, Live, Kafka;
         "Class that retrieves the node's OAuth token; only Kafka's client credentials and file retrievers are \

@@ -34,6 +34,11 @@ pub(super) fn configure(
         let message = "Copying quotas requires the AlterConfigs permission on the cluster.";
         return Err(rejection(ErrorCode::ClusterAuthorizationFailed, message));
     }
+    if !call.caller.groups.is_none() && call.context.authorizer.restricts(image, call.caller) {
+        let message = "A link acts with its creator's permissions, but cannot know the creator's groups: create it as \
+                       a super user, or as a user without groups.";
+        return Err(rejection(ErrorCode::ClusterAuthorizationFailed, message));
+    }
     for (topic, _) in existing.iter().flat_map(|link| image.mirrors_of(link.id)) {
         authorize(call, Operation::Alter, &topic.name)?;
     }
