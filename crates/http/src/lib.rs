@@ -4,6 +4,7 @@
 //! Reading order: `router` (all routes), `listeners` (their limits and threads), then `health`,
 //! `metrics`, `console`, `registry` or `proxy`.
 
+mod bearer;
 mod console;
 mod health;
 mod in_sync;

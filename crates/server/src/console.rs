@@ -33,12 +33,14 @@ fn try_start(
         }
     };
     let state = broker.state();
+    let public_host = security.single_sign_on.as_ref().map(|it| &it.host);
     let options = ConsoleOptions {
         bootstrap: own_address(broker)?,
         security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
         needs_authentication: console.needs_authentication,
-        host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
+        single_sign_on: security.single_sign_on.clone(),
+        host_names: console.host_names.iter().chain([&console.host]).chain(public_host).cloned().collect(),
     };
     HttpThread::console(socket, state, options).map(Some).map_err(|error| error.to_string())
 }

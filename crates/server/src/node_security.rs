@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_config::{
-    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, auth, is_https, sasl_server,
-    with_own_users,
+    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, SingleSignOn, auth, is_https,
+    sasl_server, with_own_users,
 };
 use raftsman_metadata::Authorizer;
 use raftsman_net::SecurityProtocol;
 use raftsman_net::{ListenerSecurity, PreviousProtocol, SaslCredentials, Security, ServerTls};
+use raftsman_sasl::NodeNames;
 use raftsman_settings::node;
 use raftsman_types::Principal;
 
@@ -27,6 +28,7 @@ pub(crate) struct NodeSecurity {
     pub proxy: Option<Arc<ServerTls>>,
     pub registry: Option<Arc<ServerTls>>,
     pub health: Option<Arc<ServerTls>>,
+    pub single_sign_on: Option<SingleSignOn>,
     pub authorizer: Authorizer,
     pub certificates: Certificates,
 }
@@ -51,6 +53,7 @@ impl NodeSecurity {
             proxy: None,
             registry: None,
             health: None,
+            single_sign_on: None,
             authorizer: Authorizer::NONE,
             certificates: Certificates::default(),
         };
@@ -92,8 +95,32 @@ impl NodeSecurity {
             (https(CONSOLE, config.console.is_some())?, https(HEALTH, config.health_listener.is_some())?);
         let proxy = https(PROXY, config.proxy.is_some())?;
         let registry = https(REGISTRY, config.registry.is_some())?;
+        security.load_identity_provider(config, &own)?;
         let authorizer = config.authorizer.clone().map(|settings| with_own_users(settings, own)).transpose()?;
         Ok(NodeSecurity { console, proxy, registry, health, authorizer: logging::authorizer(authorizer), ..security })
+    }
+
+    /// Loads single sign-on, and reserves this node's user names, so that no user of a provider can have them.
+    fn load_identity_provider(
+        &mut self,
+        config: &ServerConfig,
+        own: &[(String, Principal)],
+    ) -> Result<(), ConfigError> {
+        let mut names = NodeNames::default();
+        names.0.extend(self.to_controllers.auth().and_then(SaslCredentials::user_name));
+        names.0.extend(self.certificates.own_user(&config.listeners.of_controllers).map(Arc::<str>::from));
+        for (_, principal) in own {
+            if let Principal::User(name) = principal {
+                names.0.push(name.clone());
+            }
+        }
+        self.single_sign_on = SingleSignOn::load(config, names.clone())?;
+        let servers = || self.listeners.values().filter_map(|listener| listener.sasl.as_ref());
+        let has_groups = servers().any(|server| server.has_groups_claim())
+            || self.single_sign_on.as_ref().is_some_and(|it| it.rules.groups_claim.is_some())
+            || config.settings.text(node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME).is_some_and(|name| !name.is_empty());
+        servers().for_each(|server| server.use_node_facts(names.clone(), has_groups));
+        Ok(())
     }
 
     /// # Errors

@@ -44,7 +44,12 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         node_id,
         metadata: MetadataCache::new(Arc::new(image)),
         authorizer: Authorizer::standard(AuthorizerSettings::default()),
-        logins: Some(Logins::new(node_id, Passwords::of(SaslServer::plain(&[("alice", "secret")])))),
+        logins: Some(Logins::new(
+            node_id,
+            Passwords::of(SaslServer::plain(&[("alice", "secret")])),
+            Default::default(),
+            None,
+        )),
         replicas: ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
         broker_status,
         schemas: Box::new(super::schemas::sample::Sample::default()),

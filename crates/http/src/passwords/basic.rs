@@ -1,12 +1,13 @@
-//! HTTP Basic authentication. Clients send their password with every request, and checking one is
-//! slow.
+//! Authenticates the clients of the registry and the REST proxy. With HTTP Basic authentication, clients send their
+//! password with every request, and checking one is slow.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use axum::http::HeaderMap;
-use axum::http::header::AUTHORIZATION;
+use axum::http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use parking_lot::Mutex;
@@ -14,8 +15,10 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_types::{Caller, Principal};
 use subtle::ConstantTimeEq;
+use tokio::time::Instant;
 
 use super::{Credential, Passwords, Rejection, credential_of};
+use crate::bearer::BearerTokens;
 
 /// When this many logins are remembered, all are forgotten.
 const MAX_KNOWN: usize = 4096;
@@ -31,8 +34,9 @@ pub(crate) struct Unauthenticated {
     pub message: String,
 }
 
-pub(crate) struct BasicAuthenticator {
+pub(crate) struct ApiAuthenticator {
     passwords: Passwords,
+    tokens: BearerTokens,
     metadata: MetadataCache,
     known: Mutex<Known>,
     /// An application's threads all begin at once. One of them is checked, and the others wait.
@@ -49,19 +53,52 @@ fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
     text.split_once(':').map(|(name, password)| (name.to_owned(), password.to_owned()))
 }
 
-impl BasicAuthenticator {
-    pub fn new(broker: &BrokerState) -> BasicAuthenticator {
+impl ApiAuthenticator {
+    pub fn new(broker: &BrokerState) -> ApiAuthenticator {
         let (passwords, metadata) = (Passwords::new(broker), broker.metadata.clone());
-        BasicAuthenticator { passwords, metadata, known: Mutex::default(), checking: tokio::sync::Mutex::default() }
+        ApiAuthenticator {
+            passwords,
+            tokens: BearerTokens::new(broker),
+            metadata,
+            known: Mutex::default(),
+            checking: tokio::sync::Mutex::default(),
+        }
     }
 
-    /// The user is that of the connection's certificate, else that of the request's password.
-    pub async fn identify(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Unauthenticated> {
+    /// Adds the challenge for tokens to a response with the status 401 (RFC 6750, section 3).
+    pub fn add_bearer_challenge(&self, response: &mut Response) {
+        if response.status() == StatusCode::UNAUTHORIZED && !self.tokens.is_empty() {
+            response.headers_mut().append(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer realm=\"raftsman\""));
+        }
+    }
+
+    /// The user is that of the connection's certificate, else that of the request's token or password. Also returns
+    /// when the token expires.
+    pub async fn identify(
+        &self,
+        caller: Caller,
+        headers: &HeaderMap,
+    ) -> Result<(Caller, Option<Instant>), Unauthenticated> {
         if caller.principal != Principal::anonymous() {
-            return Ok(caller);
+            return Ok((caller, None));
         }
         let unknown =
             |why: &str| Unauthenticated { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
+        match self.tokens.identify(&caller, headers, &self.metadata.load()) {
+            Some(Ok((user, expires))) => return Ok((user, Some(expires))),
+            Some(Err((StatusCode::UNAUTHORIZED, why))) => return Err(unknown(why)),
+            Some(Err((status, why))) => {
+                return Err(Unauthenticated {
+                    status: status.as_u16(),
+                    error_code: status.as_u16(),
+                    message: why.to_owned(),
+                });
+            }
+            None if self.passwords.is_empty() && !self.tokens.is_empty() => {
+                return Err(unknown("send an OAuth token in the header Authorization: Bearer TOKEN"));
+            }
+            None => {}
+        }
         if self.passwords.is_empty() {
             let name = caller.listener.as_deref().unwrap_or_default();
             return Err(unknown(&format!(
@@ -73,7 +110,7 @@ impl BasicAuthenticator {
              or basic.auth.user.info";
         let (name, password) = name_and_password(headers).ok_or_else(|| unknown(missing))?;
         match self.check(&caller, &name, &password).await {
-            Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
+            Ok(()) => Ok((Caller { principal: Principal::User(name.into()), ..caller }, None)),
             Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
             Err(starting @ Rejection::Starting) => {
                 Err(Unauthenticated { status: 503, error_code: 503, message: starting.message() })

@@ -16,7 +16,7 @@ use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
 
 use self::attempts::Attempts;
-pub(crate) use self::basic::BasicAuthenticator;
+pub(crate) use self::basic::ApiAuthenticator;
 
 /// How long a request to a starting node waits for the metadata that has the users.
 const USERS_TIMEOUT: Duration = Duration::from_secs(10);

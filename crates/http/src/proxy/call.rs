@@ -13,7 +13,7 @@ use raftsman_client::{Client, ClientOptions};
 use raftsman_metadata::{Operation, Resource, TopicImage};
 use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::headers::header;
 use super::media::{MediaType, format_of_body};
@@ -32,6 +32,7 @@ const METADATA_LAG: Duration = Duration::from_secs(1);
 pub(crate) struct Call {
     pub(super) proxy: Arc<Proxy>,
     pub(super) caller: Caller,
+    token_expires: Option<Instant>,
     pub head: Parts,
     /// The decoded parts of the path, by the names that they have in the route.
     pub parameters: Vec<(&'static str, String)>,
@@ -52,17 +53,31 @@ impl Call {
         if !proxy.broker_status.is_admitted() {
             return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));
         }
-        let caller = match &proxy.authenticator {
+        let (caller, token_expires) = match &proxy.authenticator {
             Some(authenticator) => authenticator
                 .identify(caller, &head.headers)
                 .await
                 .map_err(|it| Failure::new(it.error_code, it.message))?,
-            None => caller,
+            None => (caller, None),
         };
         if MediaType::accepted(header(&head, "accept")).next().is_none() {
             return Err(Failure::new(406, "responses are JSON: send Accept: application/json"));
         }
-        Ok(Call { proxy, caller, head, parameters: Vec::new() })
+        Ok(Call { proxy, caller, token_expires, head, parameters: Vec::new() })
+    }
+
+    /// Completes when the request's bearer token has expired, and never without one.
+    pub(super) async fn wait_for_expiry(&self) -> Failure {
+        match self.token_expires {
+            Some(expires) if expires <= Instant::now() => {}
+            Some(expires) => sleep_until(expires).await,
+            None => std::future::pending().await,
+        }
+        Failure::new(40101, "the bearer token has expired: send the remaining records with a new one")
+    }
+
+    pub(super) fn limit_to_token(&self, deadline: Instant) -> Instant {
+        self.token_expires.map_or(deadline, |expires| expires.min(deadline))
     }
 
     pub fn parameter(&self, name: &str) -> &str {

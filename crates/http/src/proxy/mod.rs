@@ -34,7 +34,7 @@ use self::consume::Instances;
 pub use self::metrics::ProxyMetrics;
 use self::users::Users;
 pub(crate) use self::users::charged_bytes;
-use crate::passwords::BasicAuthenticator;
+use crate::passwords::ApiAuthenticator;
 
 /// The state of all handlers.
 pub(crate) struct Proxy {
@@ -46,7 +46,7 @@ pub(crate) struct Proxy {
     broker_status: Arc<BrokerStatus>,
     schemas: SchemaService,
     /// `None` if clients need no login.
-    authenticator: Option<BasicAuthenticator>,
+    pub authenticator: Option<ApiAuthenticator>,
     users: Users,
     instances: Instances,
     pub metrics: ProxyMetrics,
@@ -61,7 +61,7 @@ impl Proxy {
             metadata: broker.metadata.clone(),
             broker_status: broker.broker_status.clone(),
             schemas: broker.schemas.clone(),
-            authenticator: needs_authentication.then(|| BasicAuthenticator::new(broker)),
+            authenticator: needs_authentication.then(|| ApiAuthenticator::new(broker)),
             users: Users::default(),
             instances: Instances::default(),
             metrics: ProxyMetrics::default(),

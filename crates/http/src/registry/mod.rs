@@ -20,7 +20,7 @@ use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;
 
 use crate::console::guard::{host_name, is_local};
-use crate::passwords::BasicAuthenticator;
+use crate::passwords::ApiAuthenticator;
 use crate::unread;
 use crate::uploads::{UploadError, Uploads};
 
@@ -34,7 +34,7 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct RegistryEndpoint {
     service: SchemaService,
     /// `None` if clients need no login.
-    authenticator: Option<BasicAuthenticator>,
+    authenticator: Option<ApiAuthenticator>,
     uploads: Uploads,
 }
 
@@ -43,7 +43,7 @@ impl RegistryEndpoint {
         broker.schemas.follow();
         RegistryEndpoint {
             service: broker.schemas.clone(),
-            authenticator: needs_authentication.then(|| BasicAuthenticator::new(broker)),
+            authenticator: needs_authentication.then(|| ApiAuthenticator::new(broker)),
             uploads: Uploads::new(MAX_LARGE_BODIES),
         }
     }
@@ -71,6 +71,7 @@ impl RegistryEndpoint {
         authenticator
             .identify(caller, headers)
             .await
+            .map(|(user, _)| user)
             .map_err(|it| Response::error(it.status, it.error_code.into(), &it.message))
     }
 
@@ -114,6 +115,9 @@ pub(crate) async fn serve(
     if status == StatusCode::UNAUTHORIZED {
         let challenge = HeaderValue::from_static("Basic realm=\"schema registry\", charset=\"UTF-8\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
+    }
+    if let Some(authenticator) = &endpoint.authenticator {
+        authenticator.add_bearer_challenge(&mut response);
     }
     response
 }

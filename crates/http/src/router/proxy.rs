@@ -93,8 +93,12 @@ pub(super) async fn serve(
 ) -> Response {
     let (head, body) = request.into_parts();
     let (media_type, metrics) = (media_type_of_response(&head), proxy.metrics.clone());
-    let mut response = async { dispatch(Call::admit(proxy, caller, head).await?, body).await }.await.into_response();
+    let mut response =
+        async { dispatch(Call::admit(proxy.clone(), caller, head).await?, body).await }.await.into_response();
     metrics.update(|figures| *figures.responses.entry(response.status().as_u16()).or_default() += 1);
+    if let Some(authenticator) = &proxy.authenticator {
+        authenticator.add_bearer_challenge(&mut response);
+    }
     let headers = response.headers_mut();
     headers.entry(CONTENT_TYPE).or_insert(media_type);
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));

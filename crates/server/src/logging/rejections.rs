@@ -32,6 +32,7 @@ pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
             principal = caller.principal.to_string().as_str(),
             address = caller.host().as_str(),
             listener = caller.listener.as_deref().unwrap_or_default(),
+            groups = caller.groups.summary(),
             left_out,
             "audit: {denial}"
         );

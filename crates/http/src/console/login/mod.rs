@@ -1,8 +1,11 @@
-//! Console authentication: a client certificate, or a cluster user's name and password, which are
-//! exchanged for a session cookie.
+//! Console authentication: a client certificate, a bearer token, or a session cookie. A session begins with a cluster
+//! user's name and password, or with `single_sign_on`.
 
+mod pending;
 mod sessions;
+pub(crate) mod single_sign_on;
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Extension;
@@ -12,59 +15,109 @@ use axum::http::header::{COOKIE, ORIGIN, RETRY_AFTER, SET_COOKIE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use parking_lot::Mutex;
+use raftsman_config::SingleSignOn;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::listener::IsEncrypted;
+use raftsman_sasl::IdToken;
 use raftsman_types::{BrokerId, Caller, Principal};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use self::sessions::{LIFETIME, Sessions};
+use self::single_sign_on::RelyingParty;
 use super::Shared;
 use super::response::{Failure, Json};
+use crate::bearer::BearerTokens;
 use crate::passwords::{Credential, Passwords, Rejection, credential_of};
 
 const BODY_BYTES: usize = 8 << 10;
+const COOKIE_PREFIX: &str = "raftsman-session-";
 
 pub(crate) struct Logins {
     passwords: Passwords,
+    bearer_tokens: BearerTokens,
+    relying_party: Option<RelyingParty>,
     /// Browsers share cookies among the ports of a host, so the name has the node's id.
     cookie_name: String,
     sessions: Mutex<Sessions<Credential>>,
 }
 
-/// Marks a request whose user is that of a session.
-#[derive(Clone, Copy)]
-pub(crate) struct HasSession;
+/// Marks a request whose user is that of a session. It has the provider's claims after single sign-on.
+#[derive(Clone)]
+pub(crate) struct HasSession(pub Option<Arc<IdToken>>);
+
+fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+    let lines = headers.get_all(COOKIE).into_iter().filter_map(|line| line.to_str().ok());
+    lines.flat_map(|line| line.split(';')).filter_map(|cookie| cookie.trim().split_once('='))
+}
 
 impl Logins {
-    pub fn new(node_id: BrokerId, passwords: Passwords) -> Logins {
-        Logins { passwords, cookie_name: format!("raftsman-session-{node_id}"), sessions: Mutex::new(Sessions::new()) }
+    pub fn new(
+        node_id: BrokerId,
+        passwords: Passwords,
+        bearer_tokens: BearerTokens,
+        single_sign_on: Option<SingleSignOn>,
+    ) -> Logins {
+        Logins {
+            passwords,
+            bearer_tokens,
+            relying_party: single_sign_on.map(RelyingParty::new),
+            cookie_name: format!("{COOKIE_PREFIX}{node_id}"),
+            sessions: Mutex::new(Sessions::new()),
+        }
     }
 
-    /// The user of the request's session.
-    pub fn user(&self, headers: &HeaderMap, image: &MetadataImage) -> Option<Principal> {
-        let user = |token| self.sessions.lock().user(token, |user| credential_of(image, user), Instant::now());
-        self.tokens(headers).find_map(user).map(Principal::User)
+    /// The user of the request's session, or else of its bearer token. The session comes first, because a reverse proxy
+    /// may add a token of its own.
+    ///
+    /// # Errors
+    /// The response for a request without a user.
+    pub fn identify(
+        &self,
+        caller: &Caller,
+        headers: &HeaderMap,
+        image: &MetadataImage,
+    ) -> Result<(Caller, Option<HasSession>), Box<Response>> {
+        for token in self.tokens(headers) {
+            let mut sessions = self.sessions.lock();
+            if let Some(name) = sessions.user(token, |user| credential_of(image, user), Instant::now()) {
+                let claims = sessions.claims(token);
+                let groups = claims.as_ref().map(|claims| claims.identity.groups.clone()).unwrap_or_default();
+                let user = Caller { principal: Principal::User(name), groups, ..caller.clone() };
+                return Ok((user, Some(HasSession(claims))));
+            }
+        }
+        Err(Box::new(match self.bearer_tokens.identify(caller, headers, image) {
+            Some(Ok((user, _))) => return Ok((user, None)),
+            Some(Err((StatusCode::UNAUTHORIZED, why))) => self.demand(headers, Some(why)),
+            Some(Err((status, why))) => Failure::new(status, why).into_response(),
+            None => self.demand(headers, None),
+        }))
     }
 
     /// The response to a request without a user. The page shows its login form for it.
-    pub fn demand(&self) -> Response {
+    fn demand(&self, headers: &HeaderMap, cause: Option<&str>) -> Response {
         let message = match self.passwords.is_empty() {
             false => "log in with a user of this cluster",
+            true if self.relying_party.is_some() => "log in with single sign-on",
             true => {
                 "this cluster has no users with passwords, so the console needs a client certificate: give it TLS with \
                  listener.name.console.ssl.keystore.location and listener.name.console.ssl.client.auth=required, and \
                  import your certificate into the browser"
             }
         };
-        let body = json!({ "error": message, "takesPasswords": !self.passwords.is_empty() });
+        let mut body = json!({ "error": cause.unwrap_or(message), "takesPasswords": !self.passwords.is_empty() });
+        if let Some(party) = &self.relying_party {
+            body["singleSignOn"] = party.console_url().into();
+            let is_of_other_node = |name: &str| name.starts_with(COOKIE_PREFIX) && name != self.cookie_name;
+            body["hasOtherSession"] = cookies(headers).any(|(name, _)| is_of_other_node(name)).into();
+        }
         (StatusCode::UNAUTHORIZED, Json(body)).into_response()
     }
 
     fn tokens<'a>(&'a self, headers: &'a HeaderMap) -> impl Iterator<Item = &'a str> {
-        let lines = headers.get_all(COOKIE).into_iter().filter_map(|line| line.to_str().ok());
-        let cookies = lines.flat_map(|line| line.split(';'));
-        cookies.filter_map(|cookie| cookie.trim().strip_prefix(&self.cookie_name)?.strip_prefix('='))
+        cookies(headers).filter(|(name, _)| *name == self.cookie_name).map(|(_, token)| token)
     }
 
     /// Without `Path`, a cookie is only sent to `api/`, also behind a proxy with a path prefix.
@@ -80,6 +133,12 @@ struct NameAndPassword {
     password: String,
 }
 
+/// Drops the parser's message, which could quote a secret.
+async fn read_json<T: DeserializeOwned>(body: Body) -> Option<T> {
+    let body = to_bytes(body, BODY_BYTES).await.ok()?;
+    serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body)).ok()
+}
+
 fn logins_of(console: &Shared) -> Result<&Logins, Failure> {
     console.logins.as_ref().ok_or_else(|| Failure::not_found("this console has no login: reload the page"))
 }
@@ -92,11 +151,7 @@ pub(crate) async fn log_in(
     body: Body,
 ) -> Result<Response, Failure> {
     let logins = logins_of(&console)?;
-    // The parser's message could quote the password.
-    let given = to_bytes(body, BODY_BYTES)
-        .await
-        .ok()
-        .and_then(|body| serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body)).ok());
+    let given = read_json(body).await;
     let NameAndPassword { name, password } =
         given.ok_or_else(|| Failure::bad_request(r#"a login is {"name": "...", "password": "..."}"#))?;
     logins.passwords.wait_for_users().await;
@@ -113,7 +168,7 @@ pub(crate) async fn log_in(
             return Ok(([(RETRY_AFTER, seconds.to_string())], failure).into_response());
         }
     }
-    let token = logins.sessions.lock().begin(&name, credential, Instant::now());
+    let token = logins.sessions.lock().begin(&name, credential, None, Instant::now());
     // A proxy in front of the console may have ended TLS.
     let is_secure = is_encrypted || headers.get(ORIGIN).is_some_and(|origin| origin.as_bytes().starts_with(b"https:"));
     let cookie = logins.cookie(&token, LIFETIME.as_secs(), is_secure);
@@ -137,4 +192,14 @@ pub(crate) async fn log_out(
         );
     }
     Ok(([(SET_COOKIE, logins.cookie("", 0, false))], Json(json!({}))).into_response())
+}
+
+/// The names by which ACLs match the user.
+pub(crate) async fn identity(Extension(caller): Extension<Caller>, session: Option<Extension<HasSession>>) -> Json {
+    let claims = session.and_then(|Extension(HasSession(claims))| claims);
+    Json(json!({
+        "principal": caller.principal.to_string(),
+        "groups": caller.groups.names(),
+        "claims": claims.as_ref().map(|claims| &claims.claim_names),
+    }))
 }

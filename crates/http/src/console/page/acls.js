@@ -79,13 +79,14 @@ export const aclList = (page, topic) => filteredList(page, 'acls', { topic }, (/
  */
 function rulesOf(values, operations) {
   const user = values.user?.trim().replace(/^user:\s*/i, '');
+  const group = values.user?.trim().match(/^group:\s*(.+)/i)?.[1];
   const isCustom = values.role === 'custom';
   return resourcesOf(values).flatMap(resource => {
     const typed = resource === 'CLUSTER' ? 'kafka-cluster' : values[resource]?.trim();
     if (!user || !typed) return [];
     const isPrefix = typed.length > 1 && typed.endsWith('*');
     return {
-      principal: `User:${user}`,
+      principal: group ? `Group:${group}` : `User:${user}`,
       resource,
       name: isPrefix ? typed.slice(0, -1) : typed,
       pattern: isPrefix ? 'PREFIXED' : 'LITERAL',
@@ -113,7 +114,7 @@ const addRules = (page, { operations, authorizer }, topic = '') => openForm(page
   initial: { role: 'consumer', permission: 'ALLOW', resource: 'TOPIC', TOPIC: topic, user: page.parameters.find?.match(/^User:(.*)/)?.[1] ?? '' },
   fields: values => [
     beside(
-      input(values, 'user', 'User', { required: true, hint: 'Or a certificate’s subject, or * for all.' }),
+      input(values, 'user', 'User', { required: true, hint: 'Or Group:NAME, a certificate’s subject, or * for all.' }),
       input(values, 'host', 'From', { placeholder: 'Anywhere', hint: 'An IP address or a network.' })),
     beside(select(values, 'role', 'To', ROLES), values.role === 'custom' && [
       select(values, 'permission', 'Permission', { ALLOW: 'Allow', DENY: 'Deny' }),

@@ -1,18 +1,25 @@
 // The login of a secured cluster's console.
 
-import { h, update } from './dom.js';
+import { h, showDialog, update } from './dom.js';
 import { sentence } from './pieces.js';
 import { ask } from './server.js';
+import { singleSignOnFields } from './sso.js';
 
 /**
  * Replaces the whole page.
  * @param {HTMLElement} main
- * @param {{ error: string, takesPasswords: boolean }} demand The node's answer to a request without a user.
+ * @param {{ error: string, takesPasswords: boolean, singleSignOn?: string, hasOtherSession?: boolean }} demand
+ *   The node's answer to a request without a user.
  */
 export function showLogin(main, demand) {
   document.title = 'Log in · Raftsman';
   document.body.dataset.login = '';
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  const provider = demand.singleSignOn && singleSignOnFields(demand.singleSignOn, demand.hasOtherSession);
+  if (provider && !demand.takesPasswords) {
+    main.replaceChildren(h('section.login', {}, h('h1', {}, 'Log in'), provider));
+    return;
+  }
   if (!demand.takesPasswords) {
     main.replaceChildren(h('section.login', {}, h('h1', {}, 'A client certificate is required'), h('p.soft', {}, sentence(demand.error))));
     return;
@@ -20,7 +27,7 @@ export function showLogin(main, demand) {
   const name = h('input', { 'aria-label': 'Name', autocomplete: 'username', autocapitalize: 'none', spellcheck: 'false', required: true });
   const password = h('input', { 'aria-label': 'Password', type: 'password', autocomplete: 'current-password', required: true });
   const problem = h('p.stale', { hidden: true, role: 'alert' });
-  const button = h('button.primary', {}, 'Log in');
+  const button = h(provider ? 'button' : 'button.primary', {}, 'Log in');
 
   /** @param {Event} event */
   async function logIn(event) {
@@ -39,13 +46,27 @@ export function showLogin(main, demand) {
 
   main.replaceChildren(h('form.login', { onsubmit: logIn },
     h('h1', {}, 'Log in'),
-    h('p.soft', {}, 'Use the name and password that you give to a Kafka client.'),
+    provider,
+    h('p.soft', {}, `${provider ? 'Or use' : 'Use'} the name and password that you give to a Kafka client.`),
     h('label.field', {}, h('span', {}, 'Name'), name),
     h('label.field', {}, h('span', {}, 'Password'), password),
     problem,
     button,
     !isSecureContext && h('p.soft', {}, 'This connection is not encrypted: others on the network can read your password.')));
-  name.focus();
+  (provider ? main.querySelector('button') : name)?.focus();
+}
+
+/** Shows the names by which ACLs match the user. */
+async function showIdentity() {
+  /** @param {{ principal: string, groups: string[], claims?: string[] }} identity */
+  const describe = ({ principal, groups, claims }) => [
+    h('p.mono', {}, principal),
+    h('h3', {}, `Groups: ${groups.length || 'none'}`),
+    groups.length > 0 && h('ul.mono.memberships', { tabindex: 0 }, groups.map(group => h('li', {}, `Group:${group}`))),
+    claims && h('p.soft', {}, `The identity provider sent these claims: ${claims.join(', ')}.`),
+  ];
+  const content = await ask('identity').then(describe, error => h('p.stale', {}, sentence(error.message)));
+  showDialog('Your identity', h('h2', {}, 'Your identity'), content, h('form', { method: 'dialog' }, h('button', {}, 'Close')));
 }
 
 /**
@@ -54,6 +75,7 @@ export function showLogin(main, demand) {
  */
 export function showUser({ user, hasSession }) {
   const logOut = () => ask('logout', {}, { body: {} }).finally(() => location.reload());
-  update(document.getElementById('user'), user && h('span', { title: user }, user),
+  update(document.getElementById('user'),
+    user && h('button.quiet', { type: 'button', title: 'Your principal and groups', onclick: showIdentity }, h('span', {}, user)),
     hasSession && h('button.quiet', { type: 'button', onclick: logOut }, 'Log out'));
 }

@@ -7,6 +7,8 @@ export class Failure extends Error {
   }
 }
 
+const LOGIN_REQUESTS = ['login', 'logout', 'sso-start', 'sso-finish'];
+
 // Resolves with the node's answer once it asks for a login.
 let demandLogin;
 export const loginDemanded = new Promise(resolve => { demandLogin = resolve; });
@@ -26,7 +28,7 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
     response = await fetch(`api/${name}${query && '?'}${query}`, options);
   } catch (error) {
     if (error.name === 'AbortError') throw error;
-    const isChange = body && !['login', 'logout'].includes(name);
+    const isChange = body && !LOGIN_REQUESTS.includes(name);
     throw new Failure(`This node is not responding${isChange ? ', but may have made the change' : ''}`, 0);
   }
   if (asBlob && response.ok) return response.blob();
@@ -34,7 +36,7 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
     if (error.name === 'AbortError') throw error;
     return { error: `Unexpected response (HTTP ${response.status}): reload the page` };
   });
-  if (response.status === 401 && name !== 'login') {
+  if (response.status === 401 && !LOGIN_REQUESTS.includes(name)) {
     demandLogin(answer);
     // The page is loaded again after the login, so nothing has to go on.
     return new Promise(() => {});

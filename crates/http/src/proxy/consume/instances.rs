@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_net::panics::contain_future;
 use raftsman_net::runtime::boxed;
-use raftsman_types::Principal;
+use raftsman_types::{Principal, UserGroups};
 use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
@@ -50,10 +50,13 @@ pub(super) struct Instance {
     pub format: DataFormat,
     /// How long a read waits for records, unless it says so itself.
     pub read_timeout: Duration,
+    /// Brokers authorize the instance with the groups that its creator had.
+    user_groups: UserGroups,
     session: tokio::sync::Mutex<Session>,
     used_at: Mutex<Instant>,
     subscribed: Notify,
     deleted: Notify,
+    outdated: Notify,
     /// The outcome of leaving the group, once the instance has ended.
     ended: watch::Sender<Option<Result<(), Failure>>>,
 }
@@ -70,14 +73,16 @@ fn not_found() -> Failure {
 }
 
 impl Instance {
-    pub fn new(session: Session, format: DataFormat, read_timeout: Duration) -> Arc<Instance> {
+    pub fn new(creator: &Call, session: Session, format: DataFormat, read_timeout: Duration) -> Arc<Instance> {
         Arc::new(Instance {
             format,
             read_timeout,
+            user_groups: creator.caller.groups.clone(),
             session: session.into(),
             used_at: Mutex::new(Instant::now()),
             subscribed: Notify::new(),
             deleted: Notify::new(),
+            outdated: Notify::new(),
             ended: watch::Sender::default(),
         })
     }
@@ -112,7 +117,16 @@ impl Instance {
     }
 
     pub fn find(call: &Call) -> Result<Arc<Instance>, Failure> {
-        call.proxy.instances.all.lock().get(&key(call, call.parameter("instance"))).cloned().ok_or_else(not_found)
+        let found = call.proxy.instances.all.lock().get(&key(call, call.parameter("instance"))).cloned();
+        let instance = found.ok_or_else(not_found)?;
+        if instance.user_groups != call.caller.groups {
+            instance.outdated.notify_one();
+            return Err(Failure::new(
+                40403,
+                "Consumer instance not found: the user's groups have changed; create it again",
+            ));
+        }
+        Ok(instance)
     }
 
     pub async fn lock(&self) -> Result<MutexGuard<'_, Session>, Failure> {
@@ -152,6 +166,7 @@ impl Instance {
     async fn run(&self, creator: &Call, is_stopping: &mut watch::Receiver<bool>) -> Result<(), Failure> {
         let is_deleted = tokio::select! {
             () = self.deleted.notified() => true,
+            () = self.outdated.notified() => false,
             () = self.wait_until_idle(creator.proxy.options.consumer_idle) => false,
             _ = is_stopping.wait_for(|is_stopping| *is_stopping) => false,
             () = self.keep_up(creator) => false,

@@ -53,6 +53,7 @@ pub(crate) async fn create(call: Call, body: Body) -> HandlerResult {
         return Err(Failure::new(422, format!("a name may have at most {MAX_NAME_BYTES} bytes")));
     }
     let instance = Instance::new(
+        &call,
         new_session(&call, settings)?,
         format.one_of(&DataFormat::NAMED)?.unwrap_or(DataFormat::Binary),
         Duration::from_millis(timeout.number()?.unwrap_or(1_000)),

@@ -60,7 +60,7 @@ pub(crate) async fn records(call: Call, _: Body) -> HandlerResult {
         Err(_) => Err(Failure::new(400, format!("{name} must be an integer"))),
     };
     let timeout = number("timeout")?.map_or(instance.read_timeout, Duration::from_millis);
-    let deadline = Instant::now() + timeout.clamp(LINGER, MAX_TIMEOUT);
+    let deadline = call.limit_to_token(Instant::now() + timeout.clamp(LINGER, MAX_TIMEOUT));
     let space = number("max_bytes")?.filter(|bytes| *bytes > 0).map_or(MAX_DATA_BYTES, |it| it.min(MAX_DATA_BYTES));
     let new_page = || Page { call: &call, format, json: String::new(), count: 0, space: space as usize };
     let (reads, mut is_first_turn) = (Arc::clone(&READS), true);

@@ -53,7 +53,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     let user = call.user()?;
     let mut objects = Objects { chunks: body.into_data_stream(), rest: Bytes::new() };
     // The body is read before the response begins, because that sends `100 Continue`.
-    let first = objects.next(&user).await?.ok_or_else(|| Failure::new(422, "the body has no record"))?;
+    let first = objects.next_of(&call, &user).await?.ok_or_else(|| Failure::new(422, "the body has no record"))?;
     let placement = Placement::new(find_topic(&call).await?);
     let metrics = call.proxy.metrics.clone();
     let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
@@ -98,6 +98,15 @@ struct Objects {
 }
 
 impl Objects {
+    /// A stream ends when its token expires.
+    async fn next_of(&mut self, call: &Call, user: &User) -> Result<Option<(Vec<u8>, Charge)>, Failure> {
+        tokio::select! {
+            biased;
+            failure = call.wait_for_expiry() => Err(failure),
+            next = self.next(user) => next,
+        }
+    }
+
     async fn next(&mut self, user: &User) -> Result<Option<(Vec<u8>, Charge)>, Failure> {
         let (mut splitter, mut object, mut charge) = (ObjectSplitter::default(), Vec::new(), Charge::default());
         let mut deadline = Instant::now() + IDLE_TIMEOUT;
@@ -147,7 +156,7 @@ impl Writer {
                 Err(failure) => return place.send((Err(failure), Charge::default())),
             }
             next = tokio::select! {
-                next = objects.next(&self.user) => next,
+                next = objects.next_of(&self.call, &self.user) => next,
                 () = sent.closed() => return,
             };
         }

@@ -1,0 +1,254 @@
+//! Single sign-on with OpenID Connect: the authorization code flow with PKCE.
+//!
+//! The page calls [`start`], and goes to the provider. The provider redirects to the page, which passes the code to
+//! [`finish`]. A redirect directly to the API would lack the `SameSite=Strict` cookie. The node keeps no token.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use axum::Extension;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::header::SET_COOKIE;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{AppendHeaders, IntoResponse, Response};
+use parking_lot::Mutex;
+use raftsman_config::SingleSignOn;
+use raftsman_net::{Attempt, AuthenticationLog, OidcError};
+use raftsman_sasl::{Discovery, IdToken, Identity, Rejection, TokenRequest};
+use raftsman_types::Caller;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::pending::{LIFETIME_SECONDS, PendingLogin};
+use super::sessions::SINGLE_SIGN_ON_LIFETIME;
+use super::{cookies, logins_of, read_json};
+use crate::bearer::check_cluster;
+use crate::console::Shared;
+use crate::console::response::{Failure, Json};
+use crate::passwords::credential_of;
+
+const DISCOVERY_LIFETIME: Duration = Duration::from_secs(300);
+/// Keeps a slow provider from holding all of the console's connections, which password logins need too.
+const MAX_WAITING_LOGINS: usize = 16;
+
+pub(super) struct RelyingParty {
+    config: SingleSignOn,
+    discovery: Mutex<Option<(Arc<Discovery>, Instant)>>,
+    waiting: Semaphore,
+    log: AuthenticationLog,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Start {
+    return_to: String,
+}
+
+/// The parameters of the provider's redirect.
+#[derive(Deserialize)]
+struct Redirect {
+    #[serde(default)]
+    state: String,
+    code: Option<String>,
+    iss: Option<String>,
+    error: Option<String>,
+}
+
+/// Why a login has failed, for the user and for the audit log.
+struct LoginError(StatusCode, Rejection);
+
+fn rejected(reason: impl Into<String>) -> LoginError {
+    LoginError(StatusCode::UNAUTHORIZED, Rejection::because(reason))
+}
+
+fn unavailable(reason: impl Into<String>) -> LoginError {
+    LoginError(StatusCode::SERVICE_UNAVAILABLE, Rejection::because(reason))
+}
+
+impl From<OidcError> for LoginError {
+    fn from(error: OidcError) -> LoginError {
+        match error.code.as_deref() {
+            Some("invalid_grant") => rejected(format!("the code is invalid, expired or already used: {error}")),
+            Some("invalid_client" | "unauthorized_client") => {
+                unavailable(format!("check console.oidc.client.id and console.oidc.client.secret: {error}"))
+            }
+            _ => unavailable(format!("the identity provider is not usable: {error}")),
+        }
+    }
+}
+
+impl RelyingParty {
+    pub fn new(config: SingleSignOn) -> RelyingParty {
+        let waiting = Semaphore::new(MAX_WAITING_LOGINS);
+        RelyingParty { config, discovery: Mutex::default(), waiting, log: AuthenticationLog::default() }
+    }
+
+    pub fn console_url(&self) -> &str {
+        &self.config.url
+    }
+
+    fn is_https(&self) -> bool {
+        self.config.url.starts_with("https:")
+    }
+
+    /// The prefix keeps other hosts of the same domain from planting a login of their own.
+    fn cookie_name(&self) -> &'static str {
+        if self.is_https() { "__Host-raftsman-login" } else { "raftsman-login" }
+    }
+
+    fn cookie(&self, value: &str, seconds: u64) -> String {
+        let secure = if self.is_https() { "; Secure; Path=/" } else { "" };
+        format!("{}={value}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}", self.cookie_name())
+    }
+
+    fn take_turn(&self) -> Result<SemaphorePermit<'_>, LoginError> {
+        self.waiting.try_acquire().map_err(|_| unavailable("too many logins wait for the identity provider: try again"))
+    }
+
+    async fn discover(&self) -> Result<Arc<Discovery>, LoginError> {
+        let cached = self.discovery.lock().clone().filter(|(_, fetched)| fetched.elapsed() < DISCOVERY_LIFETIME);
+        if let Some((discovery, _)) = cached {
+            return Ok(discovery);
+        }
+        let _turn = self.take_turn()?;
+        let discovery = Arc::new(self.config.provider.discover().await?);
+        if discovery.supports("code_challenge_methods_supported", "S256") == Some(false) {
+            return Err(unavailable("the identity provider does not support PKCE with S256"));
+        }
+        *self.discovery.lock() = Some((discovery.clone(), Instant::now()));
+        Ok(discovery)
+    }
+
+    async fn authorization_url(&self, pending: &PendingLogin) -> Result<String, LoginError> {
+        let discovery = self.discover().await?;
+        let url = discovery.endpoint("authorization_endpoint").and_then(|url| self.config.provider.check_url(url));
+        let mut url = url.map_err(unavailable)?;
+        let secret = pending.secret();
+        url.query_pairs_mut().extend_pairs([
+            ("response_type", "code"),
+            ("client_id", &self.config.rules.client_id),
+            ("redirect_uri", &self.config.url),
+            ("scope", &self.config.scopes),
+            ("state", &secret.state()),
+            ("nonce", &secret.nonce()),
+            ("code_challenge", &secret.challenge()),
+            ("code_challenge_method", "S256"),
+        ]);
+        Ok(url.into())
+    }
+
+    async fn authenticate(&self, pending: &PendingLogin, redirect: &Redirect) -> Result<IdToken, LoginError> {
+        let rules = &self.config.rules;
+        let discovery = self.discover().await?;
+        if redirect.iss.as_ref().map_or(discovery.sends_issuer(), |issuer| *issuer != rules.issuer) {
+            return Err(rejected(format!("the redirect does not come from the issuer {:?}", rules.issuer)));
+        }
+        if let Some(error) = &redirect.error {
+            return Err(rejected(format!("the identity provider has rejected the login: {error:.64}")));
+        }
+        let code = redirect.code.as_deref().ok_or_else(|| rejected("the provider's redirect has no code"))?;
+        let _turn = self.take_turn()?;
+        let token = self.redeem(&discovery, code, &pending.secret().verifier()).await?;
+        // Logins are rare, so no cache has to follow the rotation of keys.
+        let keys = self.config.provider.fetch_keys(&discovery).await?;
+        let checked = rules.check(&token, &pending.secret().nonce(), &keys, SystemTime::now().into());
+        checked.map_err(|rejection| LoginError(StatusCode::UNAUTHORIZED, rejection))
+    }
+
+    /// Exchanges a code for an ID token. The provider accepts each code once.
+    async fn redeem(&self, discovery: &Discovery, code: &str, verifier: &str) -> Result<String, OidcError> {
+        let SingleSignOn { provider, rules, client_secret, url, .. } = &self.config;
+        let mut form = vec![
+            ("grant_type", "authorization_code"),
+            ("code", code),
+            ("redirect_uri", url),
+            ("code_verifier", verifier),
+        ];
+        let authorization =
+            if discovery.supports("token_endpoint_auth_methods_supported", "client_secret_basic") == Some(false) {
+                form.extend([("client_id", rules.client_id.as_str()), ("client_secret", client_secret)]);
+                None
+            } else {
+                Some(TokenRequest::new(&rules.client_id, client_secret, None, true).authorization)
+            };
+        let response = provider.post(discovery.endpoint("token_endpoint")?, authorization.as_deref(), &form).await?;
+        let token =
+            serde_json::from_slice::<Value>(&response).ok().and_then(|it| it["id_token"].as_str().map(str::to_owned));
+        Ok(token.ok_or_else(|| "the response of its token endpoint has no id_token".to_owned())?)
+    }
+
+    fn report(&self, caller: &Caller, LoginError(status, rejection): LoginError) -> Failure {
+        self.log.log_failure(attempt(caller), rejection.name.as_deref(), &rejection.reason);
+        Failure::new(status, rejection.reason)
+    }
+}
+
+fn attempt(caller: &Caller) -> Attempt<'_> {
+    Attempt { listener: caller.listener.as_deref().unwrap_or_default(), address: caller.address, mechanism: "OIDC" }
+}
+
+/// Admits only users whom the cluster knows. Otherwise `User:*` would mean every account of a public provider.
+fn admit(console: &Shared, claims: IdToken) -> Result<IdToken, LoginError> {
+    let image = console.metadata.load();
+    check_cluster(&image, &claims.identity).map_err(unavailable)?;
+    let Identity { name, groups, .. } = &claims.identity;
+    let is_super_user = console.authorizer.settings().is_some_and(|settings| settings.super_users.contains(name));
+    if is_super_user || image.acls.allow_by_name(name, groups) {
+        return Ok(claims);
+    }
+    let reason = format!(
+        "no ACL allows anything to User:{name} or to its groups: ask an administrator for access. Groups: {}. Claims: {}",
+        groups.summary().as_deref().unwrap_or("none"),
+        claims.claim_names.join(", ")
+    );
+    Err(LoginError(StatusCode::FORBIDDEN, Rejection::because(reason).of(name)))
+}
+
+fn party_of(console: &Shared) -> Result<&RelyingParty, Failure> {
+    let party = logins_of(console)?.relying_party.as_ref();
+    party.ok_or_else(|| Failure::not_found("this node has no single sign-on: set console.oidc.issuer on all brokers"))
+}
+
+pub(crate) async fn start(
+    State(console): State<Shared>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Response, Failure> {
+    let party = party_of(&console)?;
+    let Start { return_to } = read_json(body).await.ok_or_else(|| Failure::bad_request("the body needs returnTo"))?;
+    let pending = PendingLogin::begin(rand::random(), return_to, SystemTime::now().into());
+    let pending =
+        pending.map_err(|why| party.report(&caller, LoginError(StatusCode::BAD_REQUEST, Rejection::because(why))))?;
+    let url = party.authorization_url(&pending).await.map_err(|error| party.report(&caller, error))?;
+    Ok(([(SET_COOKIE, party.cookie(&pending.cookie, LIFETIME_SECONDS))], Json(json!({ "url": url }))).into_response())
+}
+
+pub(crate) async fn finish(
+    State(console): State<Shared>,
+    Extension(caller): Extension<Caller>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, Failure> {
+    let party = party_of(&console)?;
+    let redirect: Redirect =
+        read_json(body).await.ok_or_else(|| Failure::bad_request("the body needs code and state"))?;
+    let cookie = cookies(&headers).find(|(name, _)| *name == party.cookie_name()).map(|(_, value)| value);
+    // A wrong state keeps the cookie, so that a link from another site cannot cancel a login.
+    let pending = PendingLogin::resume(cookie, &redirect.state, SystemTime::now().into());
+    let pending = pending.map_err(|why| party.report(&caller, rejected(why)))?;
+    let used_up = (SET_COOKIE, party.cookie("", 0));
+    let claims = match party.authenticate(&pending, &redirect).await.and_then(|claims| admit(&console, claims)) {
+        Ok(claims) => claims,
+        Err(error) => return Ok(([used_up], party.report(&caller, error)).into_response()),
+    };
+    party.log.log_success(attempt(&caller), &claims.identity);
+    let logins = logins_of(&console)?;
+    let name = claims.identity.name.clone();
+    let credential = credential_of(&console.metadata.load(), &name);
+    let token = logins.sessions.lock().begin(&name, credential, Some(Arc::new(claims)), Instant::now());
+    let session = (SET_COOKIE, logins.cookie(&token, SINGLE_SIGN_ON_LIFETIME.as_secs(), party.is_https()));
+    let body = json!({ "user": &*name, "returnTo": pending.return_to });
+    Ok((AppendHeaders([session, used_up]), Json(body)).into_response())
+}
