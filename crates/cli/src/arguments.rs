@@ -3,6 +3,7 @@ use std::ffi::OsString;
 use clap::{Args, Parser, Subcommand};
 use raftsman_tools::addressing::profiles;
 use raftsman_tools::declarative::{apply, export};
+use raftsman_tools::login;
 use raftsman_tools::short;
 
 /// A Kafka cluster and its tools in one program.
@@ -60,6 +61,10 @@ pub enum Command {
     /// Save and select the addresses and credentials of clusters.
     #[command(alias = "profiles")]
     Profile(profiles::Arguments),
+    /// Log in to a saved cluster with the company's identity provider.
+    Login(login::LoginArguments),
+    /// Revoke and delete the tokens of a login.
+    Logout(login::ProfileArgument),
     /// Re-form the controller quorum from one surviving controller.
     #[command(subcommand)]
     Quorum(crate::quorum::QuorumCommand),

@@ -11,7 +11,7 @@ const TASKS: [(&str, &[&str]); 5] = [
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
     ("Operate and migrate", &["health", "docs", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quarantine", "quorum", "resume-deletion", "skip-corrupt"]),
-    ("Set up the command line", &["profile", "completion"]),
+    ("Set up the command line", &["profile", "login", "logout", "completion"]),
 ];
 
 const EXAMPLES: &str = r#"Examples:
@@ -41,7 +41,7 @@ const GUESSES: [(&[&str], &str); 16] = [
     (&["create", "describe", "alter", "delete", "undelete"], "topics"),
     (&["lag", "offsets", "reset", "consumers"], "groups"),
     (&["schema", "registry", "subjects"], "schemas"),
-    (&["context", "login"], "profile"),
+    (&["context"], "profile"),
     (&["user", "users", "quotas"], "kafka-configs"),
     (&["rebalance", "drain", "decommission"], "balance"),
     (&["man", "runbook", "alert", "alerts", "troubleshoot"], "docs"),

@@ -49,7 +49,7 @@ pub struct AclsArguments {
     /// IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit, or All, which is the default.
     #[arg(long, value_parser = operation, value_delimiter = ',')]
     operation: Vec<Operation>,
-    /// Principal to allow, such as User:alice, or 'User:*' for all.
+    /// Principal to allow, such as User:alice, Group:payments, or 'User:*' for all.
     #[arg(long, value_name = "PRINCIPAL", value_parser = principal)]
     allow_principal: Vec<String>,
     /// Principal to deny. Deny ACLs take precedence over allow ACLs.

@@ -43,8 +43,10 @@ fn warn_of_entries_without_effect(added: &ByPattern) {
             warnings
                 .insert(format!("no client has the host {host}: give an IP address, or a network as in 10.0.0.0/8"));
         }
-        if !principal.starts_with("User:") {
-            warnings.insert(format!("no client has the principal {principal}: principals begin with User:"));
+        if principal == "Group:*" {
+            warnings.insert("Group:* is not a wildcard: for everybody, write User:*".to_owned());
+        } else if !principal.starts_with("User:") && !principal.starts_with("Group:") {
+            warnings.insert(format!("no client has the principal {principal}: principals begin with User: or Group:"));
         }
     }
     warnings.iter().for_each(|warning| complain!("Warning: {warning}"));

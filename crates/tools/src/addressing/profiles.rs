@@ -1,24 +1,26 @@
 //! `raftsman profile`: saved clusters. A profile is a client properties file that only its owner can read.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
-use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_types::StableSort;
+use raftsman_config::read_text;
+use raftsman_types::{CollectMap, StableSort};
 use serde_json::json;
 
 use super::{DEFAULT_SERVER, PROFILE_VARIABLE, SERVERS, Variables};
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
 use crate::kafka::{
-    ClientProperties, ConnectionArguments, Properties, SERVERS_VARIABLE, key_value, read_values, servers, servers_in,
-    variable,
+    ClientProperties, ConnectionArguments, Properties, SERVERS_VARIABLE, block_on, key_value, read_values, servers,
+    servers_in, variable,
 };
 use crate::output::{complain, say};
+use crate::private_file::write_private;
+use crate::saved_login::LoginFile;
 use crate::schema_registry::URL;
 
 /// The file with the name of the selected profile.
@@ -94,6 +96,13 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         Action::Delete { name, yes } => {
             let path = profiles.existing(name)?;
             confirm(*yes, &format!("Delete profile {name}"))?;
+            let login = LoginFile::beside(&path);
+            if login.0.exists() {
+                if let Err(failure) = block_on(login.log_out()) {
+                    complain!("WARN {failure}");
+                }
+                fs::remove_file(&login.0).map_err(Failure::system(format!("cannot remove {}", login.0.display())))?;
+            }
             if profiles.saved_selection()?.as_ref() == Some(name) {
                 profiles.select(None)?;
             }
@@ -104,7 +113,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     Ok(ExitCode::SUCCESS)
 }
 
-pub(super) struct Profiles {
+pub(crate) struct Profiles {
     /// `None` for a user without a home directory.
     directory: Option<PathBuf>,
     selected_by_variable: Option<String>,
@@ -154,14 +163,14 @@ impl Profiles {
         Ok(self.directory()?.join(format!("{name}{EXTENSION}")))
     }
 
-    fn existing(&self, name: &str) -> Result<PathBuf, Failure> {
+    pub fn existing(&self, name: &str) -> Result<PathBuf, Failure> {
         let missing = || Failure::Usage(format!("there is no profile {name}; see `raftsman profile list`"));
         Some(self.path(name)?).filter(|path| path.exists()).ok_or_else(missing)
     }
 
-    fn select(&self, name: Option<&str>) -> Result<(), Failure> {
+    pub fn select(&self, name: Option<&str>) -> Result<(), Failure> {
         name.map(|name| self.existing(name)).transpose()?;
-        self.write(&self.directory()?.join(SELECTED), name.unwrap_or_default())
+        write_private(&self.directory()?.join(SELECTED), name.unwrap_or_default())
     }
 
     fn create(&self, create: &Create) -> Result<(), Failure> {
@@ -184,7 +193,7 @@ impl Profiles {
                 *value = absolute.display().to_string();
             }
         }
-        self.write(&path, &properties_text(&values))?;
+        write_private(&path, &properties_text(&values))?;
         say!("Saved {}. Use it with --profile {name}, or run `raftsman profile use {name}`.", path.display());
         Ok(())
     }
@@ -212,18 +221,17 @@ impl Profiles {
         Ok(())
     }
 
-    /// Replaces a file atomically.
-    fn write(&self, path: &Path, text: &str) -> Result<(), Failure> {
-        let directory = self.directory()?;
-        let temporary = directory.join(format!(".{:016x}", rand::random::<u64>()));
-        let write = || {
-            fs::create_dir_all(directory)?;
-            let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-            file.write_all(text.as_bytes())?;
-            file.sync_all()?;
-            fs::rename(&temporary, path)
-        };
-        write().map_err(Failure::system(format!("cannot write {}", path.display())))
+    /// Appends the properties that have another value so far. Unlike rewriting the file, this keeps its comments.
+    pub fn amend(&self, name: &str, properties: &[(&str, &str)]) -> Result<(), Failure> {
+        let path = self.existing(name)?;
+        let present = read_values(Some(&path), &[])?;
+        let changed = properties.iter().filter(|(key, value)| present.get(*key).is_none_or(|old| old != value));
+        let changed = changed.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect_map();
+        if changed.is_empty() {
+            return Ok(());
+        }
+        let text = read_text(&path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
+        write_private(&path, &format!("{text}\n{}", properties_text(&changed)))
     }
 }
 

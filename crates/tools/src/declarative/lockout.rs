@@ -70,14 +70,30 @@ pub fn check(plan: &mut Plan, state: &State, caller: &Identity) {
 
     // The caller's address is unknown, and its principal can be. It is one of those that may change ACLs now.
     let could_alter = |principal: &str| hosts.iter().any(|host| before.permits(principal, host, Operation::Alter));
-    let candidates = match caller.principal.as_deref().filter(|principal| could_alter(principal)) {
+    let groups =
+        Vec::from_iter(principals.iter().copied().filter(|it| caller.may_have_groups && it.starts_with("Group:")));
+    let mut candidates = match caller.principal.as_deref().filter(|principal| could_alter(principal)) {
         Some(principal) => vec![principal],
         None => principals.into_iter().filter(|principal| could_alter(principal)).collect(),
+    };
+    let other_groups = Vec::from_iter(groups.iter().filter(|group| !candidates.contains(group)));
+    candidates.extend(other_groups);
+    // The DENY of one group overrules the ALLOW of the user, and that of any other group.
+    let is_newly_denied = |principal: &str| {
+        let denies_alter = |acl: &Acl| {
+            acl.permission == Permission::Deny && matches!(acl.operation, Operation::Alter | Operation::All)
+        };
+        groups.contains(&principal)
+            && changed(Action::CreateAcl).any(|acl| *acl.principal == *principal && denies_alter(acl))
     };
     let loses = |principal: &str, host: &str| {
         before.permits(principal, host, Operation::Alter) && !after.permits(principal, host, Operation::Alter)
     };
-    let losers = Vec::from_iter(candidates.iter().filter(|principal| hosts.iter().any(|host| loses(principal, host))));
+    let losers = Vec::from_iter(
+        candidates
+            .iter()
+            .filter(|principal| is_newly_denied(principal) || hosts.iter().any(|host| loses(principal, host))),
+    );
     if losers.is_empty() {
         return;
     }

@@ -287,6 +287,10 @@ fn why_ineffective(acl: &Acl) -> Option<&'static str> {
     let (principal_type, user) = acl.principal.split_once(':')?;
     if principal_type != "User" && principal_type.eq_ignore_ascii_case("User") {
         Some("the principal type is spelled User")
+    } else if principal_type != "Group" && principal_type.eq_ignore_ascii_case("Group") {
+        Some("the principal type is spelled Group")
+    } else if acl.user_group() == Some("*") {
+        Some("Group:* is not a wildcard. For everybody, write User:*")
     } else if user.trim() != user {
         Some("the principal has a blank before or after its name")
     } else if !Acl::is_valid_host(&acl.host) {

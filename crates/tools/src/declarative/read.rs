@@ -8,6 +8,7 @@ use raftsman_client::{
 };
 use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use raftsman_protocol::EncodeError;
+use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
@@ -113,7 +114,13 @@ impl<'a> Reader<'a> {
             true => settings.as_deref().and_then(|settings| is_exempt(settings, principal.as_deref())),
             false => Some(false),
         };
-        Ok(Identity { principal, is_exempt, allows_everyone: settings.as_deref().and_then(allows_everyone) })
+        let may_have_groups = security.auth().is_some_and(|auth| auth.mechanism() == Mechanism::OauthBearer);
+        Ok(Identity {
+            principal,
+            may_have_groups,
+            is_exempt,
+            allows_everyone: settings.as_deref().and_then(allows_everyone),
+        })
     }
 
     async fn read_declared_topics(&mut self, topics: &BTreeMap<String, Topic>) -> Result<(), Failure> {

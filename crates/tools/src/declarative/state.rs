@@ -28,6 +28,8 @@ pub struct State {
 pub struct Identity {
     /// Unknown for a client certificate, which the broker maps to a name.
     pub principal: Option<String>,
+    /// Whether the caller has an OAuth token. Only the brokers know which claim lists its groups.
+    pub may_have_groups: bool,
     /// Whether ACLs do not restrict the caller, as for a super user.
     pub is_exempt: Option<bool>,
     /// `allow.everyone.if.no.acl.found`.

@@ -8,6 +8,7 @@ use raftsman_config::{client_security, resolve_placeholders};
 
 use super::properties::{Properties, read_values};
 use crate::failure::Failure;
+use crate::saved_login::{LOGIN_FILE, LoginFile};
 
 /// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
 /// person who watches.
@@ -46,7 +47,14 @@ impl ClientProperties {
     /// # Errors
     /// The file cannot be read, or its security settings cannot be used.
     pub fn read(file: Option<&Path>, flags: &[(String, String)]) -> Result<ClientProperties, Failure> {
-        let values = read_values(file, flags)?;
+        let mut properties = ClientProperties::of(read_values(file, flags)?)?;
+        properties.hide_stray_lines(flags);
+        properties.security()?;
+        Ok(properties)
+    }
+
+    /// Resolves the placeholders in `values`.
+    pub(crate) fn of(values: BTreeMap<String, String>) -> Result<ClientProperties, Failure> {
         // The protocol itself may be a placeholder.
         let is_plaintext =
             values.get(PROTOCOL).is_none_or(|name| name.trim().to_ascii_uppercase().ends_with("PLAINTEXT"));
@@ -58,14 +66,23 @@ impl ClientProperties {
         values.extend(unread);
         let mut properties = ClientProperties { values: Properties::new(values) };
         properties.values.redaction = redaction;
-        properties.hide_stray_lines(flags);
-        properties.security()?;
         Ok(properties)
     }
 
     /// How the client encrypts and authenticates, if it has to.
-    fn security(&self) -> Result<Security, Failure> {
-        client_security("the client", &|key| self.get(key).map(str::to_owned), &self.redaction).map_err(Failure::Usage)
+    pub(crate) fn security(&self) -> Result<Security, Failure> {
+        let protocol = self.get(PROTOCOL).unwrap_or_default().to_ascii_uppercase();
+        let is_oauth = || self.get("sasl.mechanism").is_some_and(|name| name.eq_ignore_ascii_case("OAUTHBEARER"));
+        let login =
+            protocol.strip_prefix("SASL_").filter(|_| is_oauth()).and_then(|rest| Some((rest, self.get(LOGIN_FILE)?)));
+        // Nodes share `client_security` and must never read a person's login, so it only configures TLS for one.
+        let property = |key: &str| match login {
+            Some((transport, _)) if key == PROTOCOL => Some(transport.to_owned()),
+            _ => self.get(key).map(str::to_owned),
+        };
+        let security = client_security("the client", &property, &self.redaction).map_err(Failure::Usage)?;
+        let Some((_, file)) = login else { return Ok(security) };
+        Ok(Security::new(security.tls().cloned(), Some(LoginFile(file.into()).credentials())))
     }
 
     /// The options every client has.

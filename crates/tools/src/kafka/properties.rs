@@ -90,6 +90,10 @@ impl Properties {
         Properties::new(values.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect())
     }
 
+    pub(crate) fn values(&self) -> &BTreeMap<String, String> {
+        &self.values
+    }
+
     /// Puts a flag's value, if it was given, in the place of a property.
     pub fn set(&mut self, key: &str, value: Option<impl ToString>) {
         self.values.extend(value.map(|value| (key.to_owned(), value.to_string())));
@@ -164,8 +168,9 @@ impl Properties {
 
     /// Exempts the keys of the schema registry's client from the warning about unused keys.
     pub fn ignore_registry_keys(&self) {
-        let keys =
-            self.values.keys().filter(|key| key.starts_with("schema.registry.") || key.starts_with("basic.auth."));
+        let keys = self.values.keys().filter(|key| {
+            ["schema.registry.", "basic.auth.", "bearer.auth.credentials."].iter().any(|it| key.starts_with(it))
+        });
         self.asked.borrow_mut().extend(keys.cloned());
     }
 

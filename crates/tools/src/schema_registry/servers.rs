@@ -8,20 +8,23 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
-use raftsman_net::{HttpClient, HttpLimits, TlsSettings};
+use raftsman_net::{HttpClient, HttpLimits, SaslCredentials, TlsSettings, secure_url};
 use raftsman_schemas::registry::CONTENT_TYPE;
 use raftsman_settings::syntax::jaas;
 use raftsman_types::Backoff;
 use serde_json::Value;
 
 use crate::failure::Failure;
-use crate::kafka::Properties;
+use crate::kafka::{ClientProperties, Properties};
+use crate::saved_login::{LOGIN_FILE, LoginFile};
 
 pub const URL: &str = "schema.registry.url";
 /// Every other property may be written with or without this.
 const PREFIX: &str = "schema.registry.";
 const USER_INFO: &str = "basic.auth.user.info";
 const SOURCE: &str = "basic.auth.credentials.source";
+const BEARER_SOURCE: &str = "bearer.auth.credentials.source";
+const INHERIT_TOKEN: &str = "SASL_OAUTHBEARER_INHERIT";
 
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
 const MAX_PAUSE: Duration = Duration::from_secs(20);
@@ -69,6 +72,8 @@ pub struct Servers {
 struct Server {
     http: HttpClient,
     authorization: Option<String>,
+    /// Supplies a bearer token, if there is no `authorization`.
+    tokens: Option<SaslCredentials>,
 }
 
 impl Servers {
@@ -93,6 +98,11 @@ impl Servers {
             }
             let auth = own_credentials.or_else(|| auth.clone().map(String::into_bytes));
             Ok(Server {
+                tokens: if auth.is_none() {
+                    token_source(properties, &url).map_err(|why| why.to_string())?
+                } else {
+                    None
+                },
                 http: HttpClient::new(&url, "schema registry", |key| ssl.get(key).cloned(), limits)?,
                 authorization: auth.map(|auth| format!("Basic {}", BASE64_STANDARD.encode(auth))),
             })
@@ -116,7 +126,14 @@ impl Servers {
         loop {
             let (mut reasons, mut may_pass) = (Vec::new(), false);
             for index in (0..self.servers.len()).cycle().skip(self.current.get()).take(self.servers.len()) {
-                let Server { http, authorization } = &self.servers[index];
+                let Server { http, authorization, tokens } = &self.servers[index];
+                let authorization = match tokens {
+                    Some(tokens) => {
+                        let token = tokens.token().await.map_err(|why| RegistryError::NoResponse(why.to_string()))?;
+                        Some(format!("Bearer {token}"))
+                    }
+                    None => authorization.clone(),
+                };
                 let mut headers = vec![("accept", CONTENT_TYPE)];
                 headers.extend(body.is_some().then_some(("content-type", CONTENT_TYPE)));
                 headers.extend(authorization.as_deref().map(|value| ("authorization", value)));
@@ -162,7 +179,8 @@ fn read_response(status: u16, body: &[u8], server: &str) -> Result<Value, Regist
         300..=399 => "; redirects are not followed, so give the URL that it points to",
         401 => {
             "; it needs valid credentials, such as basic.auth.user.info=USER:PASSWORD in the properties file. To send \
-                it your SASL user and password, set basic.auth.credentials.source=SASL_INHERIT"
+                it your SASL user and password, set basic.auth.credentials.source=SASL_INHERIT. To send it your \
+                OAuth token, set bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT"
         }
         _ => "",
     };
@@ -196,6 +214,21 @@ pub fn inherit_sasl_credentials(properties: &mut Properties) {
     if matches!(auth(properties), Ok(None)) && auth(&inheriting).is_ok() {
         *properties = inheriting;
     }
+}
+
+/// The client's OAuth credentials, if the registry at `url` gets its token. The token of a login is sent by default,
+/// unless the registry's connection would be less secure than the brokers'.
+fn token_source(properties: &Properties, url: &str) -> Result<Option<SaslCredentials>, Failure> {
+    let is = |key: &str, value: &str| properties.get(key).is_some_and(|it| it.eq_ignore_ascii_case(value));
+    let is_requested = is(&prefixed_if_given(properties, BEARER_SOURCE), INHERIT_TOKEN);
+    if let Some(file) = properties.resolved(LOGIN_FILE)? {
+        let is_sent = is_requested || secure_url(url).is_ok() || is("security.protocol", "SASL_PLAINTEXT");
+        return Ok(is_sent.then(|| LoginFile(file.into()).credentials()));
+    }
+    if !is_requested || !is("sasl.mechanism", "OAUTHBEARER") {
+        return Ok(None);
+    }
+    Ok(ClientProperties::of(properties.values().clone())?.security()?.auth().cloned())
 }
 
 /// `USER:PASSWORD` for all URLs. Errors quote neither.
@@ -244,7 +277,7 @@ mod tests {
 
     /// Each server with its decoded credentials, or the error.
     fn read(urls: &str, others: &[(&str, &str)]) -> String {
-        let shown = |Server { http, authorization }: &Server| {
+        let shown = |Server { http, authorization, .. }: &Server| {
             let auth = authorization.as_ref().map(|value| BASE64_STANDARD.decode(&value["Basic ".len()..]).unwrap());
             format!("[{http} {}]", String::from_utf8(auth.unwrap_or_default()).unwrap())
         };

@@ -331,8 +331,36 @@ fn a_possible_lockout_warns_and_a_certain_one_needs_a_flag() {
     ] {
         let state = cluster(&file(before));
         let mut plan = plan(&spec(&file(after)), &state, true);
-        let caller = Identity { principal: principal.map(str::to_owned), is_exempt, allows_everyone: Some(true) };
+        let caller = Identity {
+            principal: principal.map(str::to_owned),
+            may_have_groups: false,
+            is_exempt,
+            allows_everyone: Some(true),
+        };
         lockout::check(&mut plan, &state, &caller);
         assert_eq!((!plan.warnings.is_empty(), plan.lockout), expected, "{before} -> {after} as {caller:?}");
+    }
+}
+
+#[test]
+fn a_caller_with_a_token_may_keep_or_lose_access_through_a_group() {
+    let [own, allow, deny] = ["'User:me'", "'Group:ops'", "'Group:ops', permission: deny"]
+        .map(|rest| format!("{{cluster: true, operations: All, principal: {rest}}}"));
+    for (after, may_have_groups, expected) in [
+        (allow.clone(), false, (true, Some(Flag::Lockout))),
+        (allow, true, (true, None)),
+        (format!("{own}, {deny}"), false, (false, None)),
+        (format!("{own}, {deny}"), true, (true, None)),
+    ] {
+        let state = cluster(&format!("acls: [{own}]"));
+        let mut plan = plan(&spec(&format!("acls: [{after}]")), &state, true);
+        let caller = Identity {
+            principal: Some("User:me".to_owned()),
+            may_have_groups,
+            is_exempt: Some(false),
+            allows_everyone: Some(false),
+        };
+        lockout::check(&mut plan, &state, &caller);
+        assert_eq!((!plan.warnings.is_empty(), plan.lockout), expected, "{after} as {caller:?}");
     }
 }

@@ -1,0 +1,145 @@
+//! `raftsman login` and `logout`: a person's OAuth tokens for a profile.
+//!
+//! `device_flow` gets the first tokens. [`crate::saved_login`] stores and renews them.
+
+mod device_flow;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::Args;
+
+use crate::addressing::profiles::Profiles;
+use crate::failure::Failure;
+use crate::kafka::{Properties, block_on, read_values, variable};
+use crate::output::say;
+use crate::saved_login::{LOGIN_FILE, LoginFile, ProviderOptions, SavedLogin};
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  raftsman profile create production --bootstrap-server kafka.example.com:9094
+  raftsman login --profile production --issuer https://login.example.com/realms/main --client-id raftsman-cli
+  raftsman login
+  raftsman login --print-token")]
+pub struct LoginArguments {
+    #[command(flatten)]
+    profile: ProfileArgument,
+    /// Issuer URL of the OpenID Connect provider. The profile remembers this and the following flags.
+    #[arg(long, value_name = "URL")]
+    issuer: Option<String>,
+    /// ID of a public client that may use the device flow.
+    #[arg(long, value_name = "ID")]
+    client_id: Option<String>,
+    /// Scopes to request [default: openid, and offline_access if the provider has it].
+    #[arg(long, value_name = "SCOPES")]
+    scope: Option<String>,
+    /// PEM file with the provider's CA certificates [default: the system's truststore].
+    #[arg(long, value_name = "FILE")]
+    ca_file: Option<PathBuf>,
+    /// Outbound proxy for requests to the provider, or none.
+    #[arg(long, value_name = "URL")]
+    proxy: Option<String>,
+    /// Send the token to the brokers without TLS.
+    #[arg(long)]
+    plaintext: bool,
+    /// Print a current access token for another client, instead of logging in.
+    #[arg(long, conflicts_with_all = ["issuer", "client_id", "scope", "ca_file", "proxy", "plaintext"])]
+    print_token: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct ProfileArgument {
+    /// The saved cluster [default: the selected profile].
+    #[arg(long, value_name = "NAME")]
+    profile: Option<String>,
+}
+
+impl ProfileArgument {
+    fn name(&self, profiles: &Profiles) -> Result<String, Failure> {
+        let missing = "no profile is selected: add --profile NAME. `raftsman profile create` saves one";
+        self.profile.clone().or(profiles.selected()?).ok_or_else(|| Failure::Usage(missing.to_owned()))
+    }
+}
+
+/// A profile that was copied from another one shares its login.
+fn login_file(profile: &Path) -> Result<LoginFile, Failure> {
+    let named = read_values(Some(profile), &[])?.remove(LOGIN_FILE);
+    Ok(LoginFile(absolute(&named.map_or_else(|| LoginFile::beside(profile).0, |path| path.trim().into()))?))
+}
+
+fn absolute(path: &Path) -> Result<PathBuf, Failure> {
+    std::path::absolute(path).map_err(Failure::system(format!("cannot locate {}", path.display())))
+}
+
+pub fn log_in(arguments: &LoginArguments) -> Result<ExitCode, Failure> {
+    let profiles = Profiles::locate(&variable);
+    let name = arguments.profile.name(&profiles)?;
+    let path = profiles.existing(&name)?;
+    let file = login_file(&path)?;
+    if arguments.print_token {
+        let token =
+            block_on(async { file.current_token().await.map_err(|error| Failure::Message(error.to_string())) })?;
+        say!("{token}");
+        return Ok(ExitCode::SUCCESS);
+    }
+    let protocol = arguments.protocol(&name, &Properties::new(read_values(Some(&path), &[])?))?;
+    let provider = arguments.provider(file.read()?.map(|saved| saved.provider))?;
+    block_on(async {
+        let tokens = device_flow::run(&provider).await?;
+        let _lock = file.lock().await?;
+        file.write(&SavedLogin { provider, tokens: Some(tokens) })
+    })?;
+    let location = file.0.display().to_string();
+    profiles
+        .amend(&name, &[("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (LOGIN_FILE, &location)])?;
+    if profiles.selected()?.is_none() {
+        profiles.select(Some(&name))?;
+    }
+    match profiles.selected()?.as_ref() == Some(&name) {
+        true => say!("Logged in. Commands use {name} by default."),
+        false => say!("Logged in. Add --profile {name} to commands, or run `raftsman profile use {name}`."),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+pub fn log_out(arguments: &ProfileArgument) -> Result<ExitCode, Failure> {
+    let profiles = Profiles::locate(&variable);
+    let name = arguments.name(&profiles)?;
+    match block_on(login_file(&profiles.existing(&name)?)?.log_out())? {
+        true => say!("Logged out of {name}."),
+        false => say!("Profile {name} is not logged in."),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+impl LoginArguments {
+    /// The profile's `security.protocol` after the login.
+    fn protocol(&self, name: &str, profile: &Properties) -> Result<&'static str, Failure> {
+        let present = profile.resolved("security.protocol")?.unwrap_or_default().to_ascii_uppercase();
+        if present.starts_with("SASL") && profile.get(LOGIN_FILE).is_none() {
+            return Err(Failure::Usage(format!(
+                "profile {name} has other credentials: create a new profile for the login"
+            )));
+        }
+        Ok(if self.plaintext || present == "SASL_PLAINTEXT" { "SASL_PLAINTEXT" } else { "SASL_SSL" })
+    }
+
+    /// The flags, over those of the last login at the same issuer.
+    fn provider(&self, saved: Option<ProviderOptions>) -> Result<ProviderOptions, Failure> {
+        let text = |flag: &Option<String>| flag.as_deref().map(|text| text.trim().to_owned());
+        let issuer = text(&self.issuer);
+        let saved =
+            saved.filter(|saved| issuer.as_ref().is_none_or(|issuer| *issuer == saved.issuer)).unwrap_or_default();
+        let options = ProviderOptions {
+            issuer: issuer.unwrap_or(saved.issuer),
+            client_id: text(&self.client_id).unwrap_or(saved.client_id),
+            scope: text(&self.scope).or(saved.scope),
+            ca_file: self.ca_file.as_deref().map(absolute).transpose()?.or(saved.ca_file),
+            proxy: text(&self.proxy).or(saved.proxy).filter(|proxy| proxy != "none"),
+        };
+        if options.issuer.is_empty() || options.client_id.is_empty() {
+            return Err(Failure::Usage("the first login needs --issuer URL and --client-id ID".to_owned()));
+        }
+        Ok(options)
+    }
+}

@@ -1,0 +1,202 @@
+//! The tokens of `raftsman login`, in a private file beside the profile.
+//!
+//! A provider may accept each refresh token only once, and end the login if it sees one again (RFC 9700, section 4.14).
+//! So all commands renew the tokens under one file lock.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use raftsman_net::runtime::boxed;
+use raftsman_net::{OidcError, OidcProvider, SaslCredentials};
+use raftsman_sasl::AccessToken;
+use raftsman_settings::node;
+use raftsman_types::WallTime;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::failure::Failure;
+use crate::output::complain;
+use crate::private_file::write_private;
+
+/// The client property that names the file.
+pub(crate) const LOGIN_FILE: &str = "raftsman.login.file";
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SavedLogin {
+    pub provider: ProviderOptions,
+    /// `None` after a logout.
+    pub tokens: Option<Tokens>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct ProviderOptions {
+    pub issuer: String,
+    pub client_id: String,
+    pub scope: Option<String>,
+    pub ca_file: Option<PathBuf>,
+    pub proxy: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Tokens {
+    access_token: String,
+    refresh_token: Option<String>,
+    renew_at_ms: i64,
+    expires_at_ms: i64,
+}
+
+fn now_ms() -> i64 {
+    WallTime::from(SystemTime::now()).0
+}
+
+impl Tokens {
+    /// Reads the response of a token endpoint.
+    pub fn read(response: &[u8]) -> Result<Tokens, String> {
+        let now = now_ms();
+        let token = AccessToken::in_response(response, "sub", WallTime(now));
+        let token = token.map_err(|why| format!("the provider sent no usable token: {why}"))?;
+        let fields: Value = serde_json::from_slice(response).unwrap_or_default();
+        if !fields["token_type"].as_str().is_some_and(|name| name.eq_ignore_ascii_case("Bearer")) {
+            return Err("the provider's token_type is not Bearer".to_owned());
+        }
+        // Unlike the token's own expiry time, `expires_in` does not depend on this machine's clock being right.
+        let lifetime_ms =
+            fields["expires_in"].as_i64().map_or(token.expires.0.saturating_sub(now), |it| it.saturating_mul(1000));
+        Ok(Tokens {
+            access_token: token.text.to_string(),
+            refresh_token: fields["refresh_token"].as_str().map(str::to_owned),
+            renew_at_ms: now.saturating_add(lifetime_ms / 4 * 3),
+            expires_at_ms: now.saturating_add(lifetime_ms),
+        })
+    }
+
+    pub fn is_renewable(&self) -> bool {
+        self.refresh_token.is_some()
+    }
+}
+
+impl ProviderOptions {
+    pub fn open(&self) -> Result<OidcProvider, String> {
+        let ssl = |key: &str| {
+            self.ca_file
+                .as_ref()
+                .filter(|_| key == node::SSL_TRUSTSTORE_LOCATION.name())
+                .map(|path| path.display().to_string())
+        };
+        OidcProvider::new(&self.issuer, &ssl, self.proxy.as_deref())
+    }
+
+    async fn renew(&self, old: &Tokens) -> Result<Tokens, OidcError> {
+        let token = old.refresh_token.as_deref().ok_or_else(|| "it has no refresh token".to_owned())?;
+        let provider = self.open()?;
+        let form = [("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", &self.client_id)];
+        let response = provider.post(provider.discover().await?.endpoint("token_endpoint")?, None, &form).await?;
+        let mut new = Tokens::read(&response)?;
+        new.refresh_token.get_or_insert_with(|| token.to_owned());
+        Ok(new)
+    }
+
+    /// RFC 7009.
+    async fn revoke(&self, refresh_token: &str) -> Result<(), OidcError> {
+        let provider = self.open()?;
+        let form = [("token", refresh_token), ("token_type_hint", "refresh_token"), ("client_id", &self.client_id)];
+        match provider.discover().await?.endpoint("revocation_endpoint") {
+            Ok(endpoint) => drop(provider.post(endpoint, None, &form).await?),
+            Err(why) => complain!("WARN the refresh token is deleted, but not revoked: {why}"),
+        }
+        Ok(())
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct LoginFile(pub PathBuf);
+
+impl LoginFile {
+    pub fn beside(profile: &Path) -> LoginFile {
+        LoginFile(profile.with_extension("login"))
+    }
+
+    pub fn credentials(self) -> SaslCredentials {
+        SaslCredentials::supplied_bearer(Arc::new(move || {
+            let file = self.clone();
+            // In a task of its own, a renewal is saved even if the connection that asked for it times out.
+            boxed(async { tokio::spawn(boxed(async move { file.current_token().await })).await? })
+        }))
+    }
+
+    pub fn read(&self) -> Result<Option<SavedLogin>, Failure> {
+        let shown = self.0.display();
+        let bytes = match fs::read(&self.0) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            bytes => bytes.map_err(Failure::system(format!("cannot read {shown}")))?,
+        };
+        // The parser's message could quote a token.
+        serde_json::from_slice(&bytes)
+            .map_err(|_| Failure::Message(format!("{shown} is corrupt: delete it, and log in again")))
+    }
+
+    pub fn write(&self, login: &SavedLogin) -> Result<(), Failure> {
+        let text = serde_json::to_string(login).map_err(io::Error::from);
+        write_private(&self.0, &text.map_err(Failure::system("cannot save the login"))?)
+    }
+
+    /// The lock has a file of its own, because writing replaces the other one.
+    pub async fn lock(&self) -> Result<File, Failure> {
+        let path = self.0.with_extension("lock");
+        let failed = Failure::system(format!("cannot lock {}", path.display()));
+        let locking = tokio::task::spawn_blocking(move || {
+            let file = OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
+            file.lock().map(|()| file)
+        });
+        locking.await.map_err(io::Error::from).flatten().map_err(failed)
+    }
+
+    /// # Errors
+    /// The kind is `PermissionDenied` unless a retry may help.
+    pub async fn current_token(&self) -> io::Result<Arc<str>> {
+        let denied = |failure: Failure| io::Error::new(ErrorKind::PermissionDenied, failure.to_string());
+        let command = format!("`raftsman login --profile {}`", self.0.file_stem().unwrap_or_default().display());
+        let _lock = self.lock().await.map_err(denied)?;
+        let Some(SavedLogin { provider, tokens: Some(old) }) = self.read().map_err(denied)? else {
+            return Err(denied(Failure::Message(format!("you are not logged in: run {command}"))));
+        };
+        if now_ms() < old.renew_at_ms {
+            return Ok(old.access_token.into());
+        }
+        match provider.renew(&old).await {
+            Ok(new) => {
+                let token = new.access_token.as_str().into();
+                self.write(&SavedLogin { provider, tokens: Some(new) }).map_err(denied)?;
+                Ok(token)
+            }
+            Err(error) if error.code.is_none() && now_ms() < old.expires_at_ms => {
+                complain!("WARN the login expires soon, and cannot be renewed: {error}");
+                Ok(old.access_token.into())
+            }
+            Err(error) if error.is_final => {
+                Err(denied(Failure::Message(format!("the login cannot be renewed: {error}; run {command}"))))
+            }
+            Err(error) => Err(io::Error::other(format!("the login cannot be renewed: {error}"))),
+        }
+    }
+
+    /// Deletes and revokes the tokens. Returns whether there were any.
+    pub async fn log_out(&self) -> Result<bool, Failure> {
+        let _lock = self.lock().await?;
+        let Some(mut login) = self.read()? else { return Ok(false) };
+        let Some(tokens) = login.tokens.take() else { return Ok(false) };
+        self.write(&login)?;
+        if let Some(token) = &tokens.refresh_token {
+            login.provider.revoke(token).await.map_err(|error| {
+                Failure::Message(format!(
+                    "the tokens are deleted, but not revoked: {error}. End the session at the provider"
+                ))
+            })?;
+        }
+        Ok(true)
+    }
+}
