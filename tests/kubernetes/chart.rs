@@ -148,7 +148,7 @@ fn a_password_reaches_the_node_but_no_annotation() {
 
 #[test]
 #[ignore = "needs Helm"]
-fn http_services_accept_certificates_but_no_tokens() {
+fn http_services_accept_certificates_and_tokens() {
     require(&[Need::Helm]);
     let rendered = render(&format!("{EVERYTHING} {PRODUCTION} -s templates/statefulset.yaml")).unwrap();
     for name in ["console", "registry", "proxy"] {
@@ -157,8 +157,23 @@ fn http_services_accept_certificates_but_no_tokens() {
     }
     let oauth = "--set tls.existingSecret=t,clients.authentication=oauth,registry.enabled=true \
                  --set oauth.jwksUrl=file:/keys,oauth.issuer=i,oauth.audience=a";
-    assert_has(&render(oauth).unwrap_err(), "nobody could log in");
-    render(&format!("{oauth} --set config.listener.name.registry.ssl.client.auth=required")).unwrap();
+    render(oauth).unwrap();
+    let groups = format!("{oauth},oauth.groupsClaim=groups");
+    assert_has(&render(&groups).unwrap_err(), "which enables ACLs");
+    let partial = format!("{groups},users.existingSecret=u,console.oidc.issuer=https://i,console.oidc.clientId=c");
+    assert_has(&render(&partial).unwrap_err(), "needs console.oidc.existingSecret");
+    let whole = format!("{partial},console.oidc.existingSecret=s,console.oidc.url=https://t/,console.oidc.caSecret=ca");
+    assert_has(&render(&format!("{whole},image.tag=0.4.0")).unwrap_err(), "would ignore");
+    let rendered = render(&whole).unwrap();
+    for part in [
+        "sasl.oauthbearer.groups.claim.name=groups",
+        "console.url=https://t/",
+        "console.oidc.client.secret=${dir:/etc/secrets/console-oidc:client-secret}",
+        "mountPath: /etc/secrets/console-oidc,",
+        "mountPath: /etc/secrets/console-oidc-ca,",
+    ] {
+        assert_has(&rendered, part);
+    }
 }
 
 #[test]

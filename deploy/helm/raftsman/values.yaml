@@ -78,6 +78,9 @@ oauth:
   jwksUrl: ""
   issuer: ""
   audience: ""
+  # The claims with the user's name (by default `sub`) and with the groups for `Group:` ACLs, which need `users`.
+  userClaim: ""
+  groupsClaim: ""
 
 # Object storage for tiered storage and backups. `config` has their other settings, such as remote.storage.region and backup.interval.ms.
 bucket:
@@ -118,6 +121,19 @@ console:
   expose: false
   # Additional host names that the console accepts, such as that of an Ingress.
   hostNames: []
+  # Single sign-on with OpenID Connect. It needs `users`, which enables ACLs.
+  oidc:
+    issuer: ""
+    clientId: ""
+    # A Secret with the key `client-secret`.
+    existingSecret: ""
+    # The address at which browsers open the console, such as https://tools.example.com/kafka/.
+    url: ""
+    # A Secret whose ca.crt has issued the provider's certificate. By default, public CAs are trusted.
+    caSecret: ""
+    # By default those of `oauth`.
+    userClaim: ""
+    groupsClaim: ""
 
 # /metrics, at port 8080 of each pod.
 metrics:

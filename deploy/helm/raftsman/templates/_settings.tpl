@@ -49,6 +49,24 @@ http.proxy.listener: "{{ ternary ":8082" "none" .Values.restProxy.enabled }}"
 console.listener: "{{ ternary (ternary ":7092" "127.0.0.1:7092" .expose) "none" .enabled }}"
 console.host.names: {{ toJson (concat (list $name $inNamespace (print $inNamespace ".svc") (include "raftsman.host" $)) .hostNames) }}
 {{- end }}
+{{- if values (.Values.console.oidc | default dict) | compact }}
+{{- with .Values.console.oidc }}
+{{- $_ := required "console.oidc needs console.oidc.existingSecret" .existingSecret }}
+console.url: {{ required "console.oidc needs console.oidc.url" .url | quote }}
+console.oidc.issuer: {{ required "console.oidc needs console.oidc.issuer" .issuer | quote }}
+console.oidc.client.id: {{ required "console.oidc needs console.oidc.clientId" .clientId | quote }}
+console.oidc.client.secret: ${dir:/etc/secrets/console-oidc:client-secret}
+{{- if .caSecret }}
+console.oidc.ca.location: /etc/secrets/console-oidc-ca/ca.crt
+{{- end }}
+{{- with .userClaim }}
+console.oidc.user.claim.name: {{ quote . }}
+{{- end }}
+{{- with .groupsClaim }}
+console.oidc.groups.claim.name: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- with (.Values.bucket).url }}
 remote.log.storage.system.enable: true
 remote.storage.url: {{ quote . }}
@@ -84,6 +102,12 @@ listener.name.{{ $listener }}.sasl.enabled.mechanisms: OAUTHBEARER
 sasl.oauthbearer.jwks.endpoint.url: {{ required "authentication=oauth needs oauth.jwksUrl" (.Values.oauth).jwksUrl | quote }}
 sasl.oauthbearer.expected.issuer: {{ required "authentication=oauth needs oauth.issuer" (.Values.oauth).issuer | quote }}
 sasl.oauthbearer.expected.audience: {{ required "authentication=oauth needs oauth.audience" (.Values.oauth).audience | quote }}
+{{- with .Values.oauth.userClaim }}
+sasl.oauthbearer.sub.claim.name: {{ quote . }}
+{{- end }}
+{{- with .Values.oauth.groupsClaim }}
+sasl.oauthbearer.groups.claim.name: {{ quote . }}
+{{- end }}
 {{- else if values (.Values.oauth | default dict) | compact }}
   {{- fail "oauth protects no listener: set clients.authentication or external.authentication to oauth" }}
 {{- end }}
@@ -162,7 +186,7 @@ password that is written out in `config` goes into a variable.
 */}}
 {{- define "raftsman.podSettings" -}}
 {{- $settings := include "raftsman.settings" . | fromJson }}
-{{- $passwords := `[.](password|secret|token|key|key.id|jaas.config|scram.users|credentials.json|storage.proxy|certificates|chain)$` }}
+{{- $passwords := `[.](password|secret|token|key|key.id|jaas.config|scram.users|credentials.json|storage.proxy|oauthbearer.proxy.url|certificates|chain)$` }}
 {{- $env := list }}
 {{- range $key, $value := $settings }}
   {{- if and (regexMatch $passwords $key) (trim $value) (not (contains "${" $value)) }}
