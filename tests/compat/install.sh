@@ -2,6 +2,7 @@
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
 #                   | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu | xfs | btrfs
+#                   | oidc-provider | keycloak
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -175,6 +176,19 @@ case $1 in
   azurite)
     command -v curl >/dev/null || apt_install curl
     npm_install azurite azurite@3.35.0
+    ;;
+  oidc-provider)
+    # Version 9 needs Node.js 22, which Debian lacks.
+    npm_install oidc-provider oidc-provider@8.8.1
+    ;;
+  keycloak)
+    version=26.7.3
+    [ -e "$target/keycloak-$version" ] && exit 0
+    command -v java >/dev/null || apt_install openjdk-17-jre-headless
+    command -v mvn >/dev/null || apt_install maven
+    mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dmdep.stripVersion \
+      -Dartifact="org.keycloak:keycloak-quarkus-dist:$version:tar.gz" -Dmdep.overWriteReleases -DoutputDirectory="$target/keycloak"
+    touch "$target/keycloak-$version"
     ;;
   prometheus)
     # Since Debian 13 it is a package of its own.

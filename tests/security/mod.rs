@@ -4,6 +4,7 @@ mod closing;
 mod comparison;
 mod console;
 mod failover;
+mod identity;
 mod kafkas_files;
 mod matrix;
 pub mod secrets;

@@ -48,10 +48,16 @@ impl TokenIssuer {
 
     /// A token for ann with one claim changed. Null removes the claim.
     pub fn token_with(&self, claim: &str, value: &Value) -> String {
+        self.token_with_all(&json!({ claim: value }))
+    }
+
+    pub fn token_with_all(&self, changes: &Value) -> String {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_secs();
         let header = json!({"alg": "ES256", "typ": "JWT", "kid": KEY_ID});
         let mut claims = json!({"iss": ISSUER, "aud": AUDIENCE, "sub": "ann", "iat": now, "exp": now + 3_600});
-        claims[claim] = value.clone();
+        for (claim, value) in changes.as_object().expect("the changes are an object") {
+            claims[claim] = value.clone();
+        }
         claims.as_object_mut().expect("the claims are an object").retain(|_, value| !value.is_null());
         let signed = [header, claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
         let signature = self.key.sign(&SystemRandom::new(), signed.as_bytes()).expect("the key signs");

@@ -42,6 +42,10 @@ pub enum Need {
     Minio,
     /// Microsoft's emulator of Azure Blob Storage.
     Azurite,
+    /// An OpenID Connect provider for Node.js.
+    OidcProvider,
+    /// Keycloak's archive, and Java.
+    Keycloak,
     /// For `promtool`.
     Prometheus,
     /// Rust for other targets, and a C compiler for macOS.
@@ -82,6 +86,8 @@ impl Need {
             Need::Kubernetes => "kubernetes",
             Need::Minio => "minio",
             Need::Azurite => "azurite",
+            Need::OidcProvider => "oidc-provider",
+            Need::Keycloak => "keycloak",
             Need::Prometheus => "prometheus",
             Need::CrossCompiler => "cross",
             Need::Qemu => "qemu",

@@ -1,0 +1,7 @@
+//! Users of an identity provider: their groups, bearer tokens, single sign-on and `raftsman login`.
+
+mod groups;
+mod keycloak;
+mod provider;
+mod rig;
+mod single_sign_on;
