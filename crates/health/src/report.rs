@@ -49,7 +49,10 @@ pub struct Report {
 
 impl Report {
     pub fn of(cluster: &ClusterDescription, topics: &Metadata) -> Report {
-        let all: Vec<_> = topics.topics.iter().flat_map(|(n, t)| t.partitions.iter().map(move |p| (n, p))).collect();
+        let mut all: Vec<_> =
+            topics.topics.iter().flat_map(|(n, t)| t.partitions.iter().map(move |p| (n, p))).collect();
+        // Lines name only the first partitions, and those of applications say more.
+        all.sort_unstable_by_key(|(name, partition)| (name.starts_with("__"), *name, partition.index));
         let named =
             |(name, p): &(&std::sync::Arc<str>, &raftsman_client::PartitionMetadata)| format!("{name}-{}", p.index);
         Report {

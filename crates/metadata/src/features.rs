@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, UserGroups};
 
 pub use crate::image::FeatureRange;
 use crate::{BrokerRegistration, MetadataImage};
@@ -51,7 +51,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 5),
+    (RAFTSMAN_METADATA_VERSION, 0, 6),
 ];
 
 /// The feature levels of a new cluster.
@@ -63,7 +63,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 5),
+    (RAFTSMAN_METADATA_VERSION, 6),
 ];
 
 /// Returns [`SUPPORTED`] in the form that a node's registration uses.
@@ -146,6 +146,11 @@ pub fn watches_peers(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
 }
 
+/// Whether a broker's release lets a console use transactions on behalf of its user.
+pub fn serves_console_transactions(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, BROKER_BEHAVIOR).end() >= 1
+}
+
 /// Whether a broker's release serves ReportShareProgress, at any finalized feature level.
 pub fn measures_share_backlog(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5
@@ -201,6 +206,16 @@ pub fn has_link_accounts(image: &MetadataImage) -> bool {
 /// Whether all nodes understand the finished records and the settings that a cluster link copies for a share group.
 pub fn links_copy_queues(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 5
+}
+
+/// Checks that a request may be passed to other nodes on behalf of a user with these groups.
+///
+/// # Errors
+/// Some node may ignore the groups, and so miss a DENY. The message tells the user how to upgrade.
+pub fn check_user_groups(image: &MetadataImage, groups: &UserGroups) -> Result<(), &'static str> {
+    let message = "This cluster does not support users with groups yet. Upgrade all nodes, then run: kafka-features \
+                   --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=6";
+    if groups.is_none() || image.feature_level(RAFTSMAN_METADATA_VERSION) >= 6 { Ok(()) } else { Err(message) }
 }
 
 /// Kafka's name for a level of `metadata.version`, as its tools print it.

@@ -13,6 +13,7 @@ mod message;
 pub mod messages;
 mod reader;
 mod records;
+pub mod redrive;
 mod str;
 mod value;
 mod writer;

@@ -13,11 +13,9 @@
 //! without authentication, this covers all APIs, so that ACLs for anonymous clients do not restrict brokers. Otherwise
 //! it covers only [`SAMPLING_REQUESTS`].
 
-use std::net::IpAddr;
-
 use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::ApiKey;
-use raftsman_types::{Caller, IncarnationId, Principal};
+use raftsman_types::{Caller, IncarnationId, Principal, UserGroups};
 
 use super::{BrokerState, CloseReason};
 use crate::peers::is_of_broker;
@@ -41,6 +39,10 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::Fetch,
     ApiKey::InitProducerId,
     ApiKey::Produce,
+    ApiKey::AddPartitionsToTxn,
+    ApiKey::AddOffsetsToTxn,
+    ApiKey::TxnOffsetCommit,
+    ApiKey::EndTxn,
     ApiKey::FindCoordinator,
     ApiKey::ListGroups,
     ApiKey::DescribeGroups,
@@ -108,8 +110,14 @@ pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
     impersonating_client_id(PROXY_CLIENT_ID, incarnation, user)
 }
 
+/// Names all of the user's groups, because a client can outlive a change of the ACLs. Authentication limits their size,
+/// and rejects names with the control characters that are the separators here.
 fn impersonating_client_id(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
-    format!("{client_id};{};{};{}", incarnation.0, user.host(), user.principal)
+    let groups = match user.groups.names() {
+        [] => String::new(),
+        names => format!("Groups:{}\0;", names.join("\n")),
+    };
+    format!("{client_id};{};{};{groups}{}", incarnation.0, user.host(), user.principal)
 }
 
 /// The console's client id, which names the impersonated user if there is one.
@@ -131,7 +139,7 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
         caller.listener.as_deref() == Some(&*state.config.inter_broker_listener)
             && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster)
     };
-    let Some((incarnation, address, principal)) = named else {
+    let Some((incarnation, Caller { principal, groups, address, .. })) = named else {
         let acts_as_node =
             authorizer.settings().is_some_and(|it| it.has_anonymous_nodes || SAMPLING_REQUESTS.contains(&key))
                 && caller.client_id.as_deref().is_some_and(|id| is_of_broker(&state.metadata.load(), id))
@@ -148,14 +156,19 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
     if !requests.contains(&key) {
         return Err(CloseReason::because(format!("{key} cannot be sent on behalf of another user")));
     }
-    Ok(Caller { principal, address, client_id: Some(client_id.into()), ..caller })
+    Ok(Caller { principal, groups, address, client_id: Some(client_id.into()), ..caller })
 }
 
-fn parse(client_id: &str) -> Option<(IncarnationId, Option<IpAddr>, Principal)> {
+fn parse(client_id: &str) -> Option<(IncarnationId, Caller)> {
     let named = client_id.strip_prefix(CLIENT_ID).or_else(|| client_id.strip_prefix(PROXY_CLIENT_ID))?;
     let (incarnation, rest) = named.strip_prefix(';')?.split_once(';')?;
-    let (address, user) = rest.split_once(";User:")?;
-    Some((IncarnationId(incarnation.parse().ok()?), address.parse().ok(), Principal::User(user.into())))
+    let (address, rest) = rest.split_once(';')?;
+    let (groups, user) = match rest.strip_prefix("Groups:").and_then(|rest| rest.split_once("\0;")) {
+        Some((names, user)) => (UserGroups::new(names.split('\n').map(str::to_owned).collect()), user),
+        None => (UserGroups::NONE, rest),
+    };
+    let user = Caller::of(Principal::User(user.strip_prefix("User:")?.into()));
+    Some((IncarnationId(incarnation.parse().ok()?), Caller { groups, address: address.parse().ok(), ..user }))
 }
 
 #[cfg(test)]
@@ -167,8 +180,11 @@ mod tests {
         let own = IncarnationId(raftsman_types::Uuid([1; 16]));
         for (address, name) in [(Some("::1"), "CN=a;User:b, O=c"), (Some("10.0.0.1"), "alice"), (None, "")] {
             let address = address.map(|address| address.parse().unwrap());
-            let user = Caller { address, ..Caller::of(Principal::User(name.into())) };
-            assert_eq!(parse(&console_client_id(own, Some(&user))), Some((own, address, user.principal)));
+            for groups in [vec![], vec![String::new()], vec!["a;User:admin".to_owned(), "b,c".to_owned()]] {
+                let user =
+                    Caller { address, groups: UserGroups::new(groups), ..Caller::of(Principal::User(name.into())) };
+                assert_eq!(parse(&console_client_id(own, Some(&user))), Some((own, user)));
+            }
         }
         assert_eq!(parse(&console_client_id(own, None)), None);
         assert_eq!(parse(&console_client_id(own, Some(&Caller::NODE))), None);

@@ -118,7 +118,8 @@ impl ShareStateService {
         let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;
         if stored.start == NOT_BEGUN {
             let state_epoch = stored.state_epoch;
-            let change = Change { state_epoch, leader_epoch: 0, start: 0, finished_count: 0, batches: Vec::new() };
+            let change =
+                Change { state_epoch, leader_epoch: 0, start: 0, finished_count: 0, log_start: 0, batches: Vec::new() };
             self.ask(&Request { action: Action::Write(change), ..read }, Duration::ZERO).await?;
         }
         Ok(())

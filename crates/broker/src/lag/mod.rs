@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 use raftsman_coordinator::groups::StoredGroup;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
+use raftsman_protocol::redrive::JOURNAL_SUFFIX;
 use raftsman_replica::LagSurvey;
 use raftsman_settings::node::METRICS_LAG_MAX_OFFSETS;
 use raftsman_types::{Offset, TopicId, TopicIdPartition};
@@ -113,7 +114,7 @@ fn candidates(state: &BrokerState) -> Vec<Candidate> {
     state.coordinator.visit_groups(|name, group| {
         let topics = group.offsets.iter().filter(|(topic, _)| state.config.lag_topics.matches(topic));
         let offsets = topics.map(|(_, partitions)| partitions.len()).sum();
-        if offsets > 0 && state.config.lag_groups.matches(name) {
+        if offsets > 0 && !name.ends_with(JOURNAL_SUFFIX) && state.config.lag_groups.matches(name) {
             let commits = group.offsets().map(|(.., value)| value.commit_timestamp);
             let last_commit_ms = if group.has_members() { None } else { commits.max().map(Reverse) };
             candidates.push(Candidate { last_commit_ms, name: name.clone(), offsets });

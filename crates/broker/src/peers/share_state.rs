@@ -84,6 +84,7 @@ fn to_write(partition: i32, change: &Change) -> write::PartitionData {
         leader_epoch: change.leader_epoch,
         start_offset: change.start,
         delivery_complete_count: change.finished_count,
+        log_start_offset: change.log_start,
         state_batches: change.batches.iter().map(batch).collect(),
     }
 }
@@ -96,7 +97,15 @@ fn from_read(result: read::PartitionResult, leader_epoch: i32) -> Stored {
         deliveries: batch.delivery_count,
     };
     let batches = result.state_batches.into_iter().map(batch).collect();
-    Stored { state_epoch: result.state_epoch, leader_epoch, start: result.start_offset, batches, ..Stored::default() }
+    Stored {
+        state_epoch: result.state_epoch,
+        leader_epoch,
+        start: result.start_offset,
+        batches,
+        removed_count: result.removed_count,
+        removed_ms: result.removed_ms,
+        ..Stored::default()
+    }
 }
 
 fn from_summary(result: &summary::PartitionResult) -> Stored {

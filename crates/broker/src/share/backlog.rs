@@ -4,11 +4,13 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use raftsman_coordinator::share_partition::{DeliveryRules, DueRecord, OffsetRanges, OldestDueSearch};
+use raftsman_coordinator::share_partition::{
+    Census, DeliveryRules, DueRecord, Inspection, OffsetRanges, OldestDueSearch,
+};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::report_share_progress::ShareProgress;
-use raftsman_replica::{FetchRead, Isolation};
+use raftsman_replica::{Clock, FetchRead, Isolation};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
 use super::offsets::{EARLIEST, LATEST, offset_at};
@@ -21,26 +23,47 @@ const MAX_AGE: Duration = Duration::from_secs(30);
 const MAX_REPORT_TIME: Duration = Duration::from_secs(1);
 const MAX_SEARCH_TIME: Duration = Duration::from_millis(100);
 const READ_BYTES: usize = 32 * 1024;
+const CENSUS_READ_BYTES: usize = 256 * 1024;
+/// The entries of one census, and of all on a broker. An entry takes 24 bytes.
+const MAX_CENSUS_ENTRIES: usize = 50_000;
+const MAX_CENSUS_ENTRIES_PER_BROKER: usize = 500_000;
 const MAX_DECODED_RECORDS: usize = 20_000;
 
 /// The records that a share group has not finished in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Backlog {
+    /// In a queue, this excludes the transaction markers and aborted records that the census has read.
     pub records: i64,
+    pub running: i64,
+    pub retrying: i64,
+    pub behind_key: i64,
+    /// `None` until the census has read all due times.
+    pub scheduled: Option<i64>,
+    /// The log end offset minus the unfinished offsets. Only an offset reset lowers it.
+    pub finished: i64,
+    pub log_start: Offset,
+    pub first_unfinished: Offset,
     pub pending_dead_letters: i64,
     /// How long the oldest due record has been due. Zero if no record is due, and `None` if that is unknown.
     pub oldest_due_age: Option<Duration>,
     pub oldest_due_offset: Option<Offset>,
 }
 
-#[derive(Clone, Copy)]
+impl Backlog {
+    /// The records that a member could acquire now.
+    pub fn ready(&self) -> Option<i64> {
+        let others = self.running + self.retrying + self.behind_key + self.scheduled? + self.pending_dead_letters;
+        Some((self.records - others).max(0))
+    }
+}
+
+#[derive(Clone)]
 pub(super) struct Measurement {
     pub backlog: Backlog,
     taken: Instant,
     search: OldestDueSearch,
     basis: SearchBasis,
-    /// The log end offset minus the backlog. Only an offset reset lowers it.
-    finished: i64,
+    census: Census,
 }
 
 /// A search starts from the beginning if any of this changes.
@@ -58,6 +81,12 @@ impl ShareService {
             Vec::from_iter(self.0.backlogs.lock().iter().map(|((group, at), it)| (group.clone(), *at, it.backlog)));
         all.retain(|(_, at, _)| self.0.shared.leader_epoch(*at).is_some());
         all
+    }
+
+    pub(crate) fn backlog(&self, group: &Str, at: TopicIdPartition) -> Option<Backlog> {
+        let leader_epoch = self.0.shared.leader_epoch(at)?;
+        let backlogs = self.0.backlogs.lock();
+        backlogs.get(&(group.clone(), at)).filter(|it| it.basis.leader_epoch == leader_epoch).map(|it| it.backlog)
     }
 
     pub(super) fn expire_backlogs(&self, now: Instant) {
@@ -89,36 +118,50 @@ impl ShareService {
         let image = shared.image();
         let settings = ShareGroupSettings::of(&image, &self.0.config, group);
         let rules = settings.rules(&image, group, at.topic_id);
-        let start = offset_at(shared, *at, leader_epoch, EARLIEST).await?.max(report.start_offset);
-        let has_lost_jobs = start > report.start_offset && shared.is_queue(group, *at);
+        let log_start = offset_at(shared, *at, leader_epoch, EARLIEST).await?;
+        let start = log_start.max(report.start_offset);
+        let has_jobs = image.topic(at.topic_id).is_some_and(|topic| image.has_jobs(group, topic));
+        let has_lost_jobs = start > report.start_offset && has_jobs;
         if has_lost_jobs || report.pending_dead_letters > 0 {
             shared.tokio.spawn(boxed(self.clone().catch_up(key.clone(), settings)));
         }
         let end = offset_at(shared, *at, leader_epoch, LATEST).await?;
         let mut excluded = Vec::from_iter(report.finished.iter().map(|range| range.start_offset..range.end_offset));
-        let records = OffsetRanges::new(start..end, excluded.clone()).count();
-        let finished = end - records;
+        let unfinished = OffsetRanges::new(start..end, excluded.clone());
+        let finished = end - unfinished.count();
 
         let basis = SearchBasis { leader_epoch, state_epoch: report.state_epoch, rules };
-        let previous = self.0.backlogs.lock().get(key).copied();
-        let previous = previous.filter(|previous| previous.basis == basis && previous.finished <= finished);
-        let mut search = previous.map(|previous| previous.search).unwrap_or_default();
+        let previous = self.0.backlogs.lock().get(key).cloned();
+        let previous = previous.filter(|previous| previous.basis == basis && previous.backlog.finished <= finished);
+        let (mut search, mut census) = previous.map(|previous| (previous.search, previous.census)).unwrap_or_default();
         let now = shared.replicas.wall_time();
         let delayed = self.known_delays(key, rules, now);
         excluded.extend(delayed.iter().map(|(offsets, _)| offsets.clone()));
         let candidates = OffsetRanges::new(start..end, excluded);
         search.begin(&candidates, delayed.iter().map(|(_, due)| *due).min(), now);
-        let deadline = deadline.min(Instant::now() + MAX_SEARCH_TIME);
         let oldest = self.search(&mut search, *at, basis, &candidates, deadline).await.ok();
+        // The second half of a report's time is left to the searches, on which alerts depend.
+        let deadline = deadline - MAX_REPORT_TIME / 2;
+        let is_counted = has_jobs && self.take_census(&mut census, *at, basis, &unfinished, deadline).await == Ok(true);
+        let counted = census.count(&unfinished, end, now);
+        let records = unfinished.count() - counted.empty;
+        let [running, retrying, behind_key] = self.in_flight(key, report.start_offset).map(|count| count.min(records));
 
         let age = |oldest: DueRecord| Duration::from_millis(now.0.saturating_sub(oldest.since.0).max(0).unsigned_abs());
         let backlog = Backlog {
             records,
+            running,
+            retrying,
+            behind_key,
+            scheduled: (is_counted || rules.delay_ms.is_none()).then_some(counted.scheduled),
+            finished,
+            log_start,
+            first_unfinished: start,
             pending_dead_letters: report.pending_dead_letters,
             oldest_due_age: oldest.map(|oldest| oldest.map_or(Duration::ZERO, age)),
             oldest_due_offset: oldest.flatten().map(|oldest| oldest.offset),
         };
-        Ok(Measurement { backlog, taken: Instant::now(), search, basis, finished })
+        Ok(Measurement { backlog, taken: Instant::now(), search, basis, census })
     }
 
     /// Loads a share partition, so that it counts deleted jobs and writes the dead letters of an earlier leader, even if
@@ -146,47 +189,99 @@ impl ShareService {
         driver.view(|machine, _| machine.delayed().filter(|(_, due)| machine.rules() == rules && *due > now).collect())
     }
 
+    /// The numbers of records that are acquired, wait for a retry, and wait for their key.
+    fn in_flight(&self, (group, at): &GroupPartition, stored_start: Offset) -> [i64; 3] {
+        let Some(driver) = self.loaded(group, *at).filter(|driver| driver.is_current()) else { return [0; 3] };
+        let shared = &self.0.shared;
+        driver.view(|machine, limits| {
+            // A driver notices a purge only with the next periodic check.
+            if machine.start() < stored_start {
+                return [0; 3];
+            }
+            let waiting = machine.waiting(shared.clock.monotonic(), shared.replicas.wall_time(), limits);
+            [machine.acquired_count(), waiting.backoff, waiting.blocked]
+        })
+    }
+
     /// Reads the log for `search`. An error means that the result is unknown for now.
     async fn search(
         &self,
         search: &mut OldestDueSearch,
         at: TopicIdPartition,
-        SearchBasis { leader_epoch, rules, .. }: SearchBasis,
+        basis: SearchBasis,
         candidates: &OffsetRanges,
         deadline: Instant,
     ) -> Result<Option<DueRecord>, ErrorCode> {
-        let replicas = &self.0.shared.replicas;
-        let isolation = if rules.is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        while let Some(from) = search.next_read(candidates) {
-            if Instant::now() >= deadline {
-                return Err(ErrorCode::RequestTimedOut);
-            }
-            let read = FetchRead {
-                fetch_offset: from,
-                current_leader_epoch: Some(leader_epoch),
-                last_fetched_epoch: None,
-                max_bytes: READ_BYTES,
-                at_least_one: true,
-                isolation,
-                allows_follower: false,
-            };
-            let fetched = replicas.await_fetch(at, read).await.map_err(|error| error.error_code())?;
-            if fetched.is_pending {
-                return Err(ErrorCode::RequestTimedOut);
-            }
-            let batches = reading::batches(&fetched)?;
-            if batches.is_empty() {
-                break;
-            }
-            let found = Vec::from_iter(batches.iter().map(|batch| reading::found(batch, &fetched)));
-            let bytes = batches.iter().map(decoding::decoded_bytes).sum();
-            let now = replicas.wall_time();
-            let each_record = DeliveryRules { is_ordered: true, ..rules };
-            let inspect = move || decoding::inspect((&batches, &found), from, MAX_DECODED_RECORDS, each_record, now);
-            let inspection = decoding::run(bytes, &CallerQuotas::default(), inspect).await?;
-            search.observe(candidates, &inspection.map_err(|_| ErrorCode::CorruptMessage)?, rules.delay_ms, now);
+        let deadline = deadline.min(Instant::now() + MAX_SEARCH_TIME);
+        let each_record = SearchBasis { rules: DeliveryRules { is_ordered: true, ..basis.rules }, ..basis };
+        while let Some(from) = search.next_read(candidates)
+            && let Some(inspection) = self.inspect(at, each_record, from, READ_BYTES, deadline).await?
+        {
+            search.observe(candidates, &inspection, basis.rules.delay_ms, self.0.shared.replicas.wall_time());
             tokio::task::yield_now().await;
         }
         Ok(search.end())
+    }
+
+    /// Continues `census`. Returns whether it has read all that the group may read.
+    async fn take_census(
+        &self,
+        census: &mut Census,
+        at: TopicIdPartition,
+        basis: SearchBasis,
+        unfinished: &OffsetRanges,
+        deadline: Instant,
+    ) -> Result<bool, ErrorCode> {
+        let deadline = deadline.min(Instant::now() + MAX_SEARCH_TIME);
+        let max_entries = MAX_CENSUS_ENTRIES.min(MAX_CENSUS_ENTRIES_PER_BROKER / self.0.backlogs.lock().len().max(1));
+        let without_keys = SearchBasis { rules: DeliveryRules { is_ordered: false, ..basis.rules }, ..basis };
+        while let Some(from) = census.next_read(unfinished) {
+            if census.is_full(unfinished, max_entries) {
+                return Ok(false);
+            }
+            let Some(inspection) = self.inspect(at, without_keys, from, CENSUS_READ_BYTES, deadline).await? else {
+                break;
+            };
+            census.observe(&inspection, basis.rules, self.0.shared.replicas.wall_time());
+            tokio::task::yield_now().await;
+        }
+        Ok(true)
+    }
+
+    /// Reads the records from an offset on. Returns `None` if the group may read no further.
+    async fn inspect(
+        &self,
+        at: TopicIdPartition,
+        SearchBasis { leader_epoch, rules, .. }: SearchBasis,
+        from: Offset,
+        max_bytes: usize,
+        deadline: Instant,
+    ) -> Result<Option<Inspection>, ErrorCode> {
+        if Instant::now() >= deadline {
+            return Err(ErrorCode::RequestTimedOut);
+        }
+        let replicas = &self.0.shared.replicas;
+        let read = FetchRead {
+            fetch_offset: from,
+            current_leader_epoch: Some(leader_epoch),
+            last_fetched_epoch: None,
+            max_bytes,
+            at_least_one: true,
+            isolation: if rules.is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
+            allows_follower: false,
+        };
+        let fetched = replicas.await_fetch(at, read).await.map_err(|error| error.error_code())?;
+        if fetched.is_pending {
+            return Err(ErrorCode::RequestTimedOut);
+        }
+        let batches = reading::batches(&fetched)?;
+        if batches.is_empty() {
+            return Ok(None);
+        }
+        let found = Vec::from_iter(batches.iter().map(|batch| reading::found(batch, &fetched)));
+        let bytes = batches.iter().map(decoding::decoded_bytes).sum();
+        let now = replicas.wall_time();
+        let inspect = move || decoding::inspect((&batches, &found), from, MAX_DECODED_RECORDS, rules, now);
+        decoding::run(bytes, &CallerQuotas::default(), inspect).await?.map(Some).map_err(|_| ErrorCode::CorruptMessage)
     }
 }

@@ -16,6 +16,7 @@ use raftsman_types::{TopicId, TopicIdPartition};
 
 use super::dead_letters::{NOT_RESUMED, required_topic};
 use super::progress::{pending_dead_letters, recipient};
+use super::retention::removed_jobs;
 use super::{Driver, ShareService};
 
 /// How long a check waits for the share coordinator to load. It is below the request timeout of `raftsman health`.
@@ -33,7 +34,7 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
-    fn located(mut self, image: &MetadataImage, key: &Key) -> Option<Finding> {
+    pub(super) fn located(mut self, image: &MetadataImage, key: &Key) -> Option<Finding> {
         let topic = image.topic(TopicId(key.topic))?;
         self.message = format!("group {} in {}-{}: {}", key.group, topic.name, key.partition, self.message);
         self.topics.push(topic.name.clone());
@@ -75,6 +76,7 @@ impl ShareService {
         }
         for (key, stored) in self.0.shared.states.all_stored() {
             findings.extend(self.stored_dead_letters(&image, &key, &stored));
+            findings.extend(removed_jobs(&image, &key, &stored, self.0.shared.replicas.wall_time()));
         }
         findings
     }

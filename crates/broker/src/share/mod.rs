@@ -7,7 +7,8 @@
 //! There is no timer per record. The next request or periodic check detects expired locks, backoffs and delays.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
-//! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`.
+//! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`,
+//! `retention`.
 
 mod abandoned;
 mod backlog;
@@ -21,6 +22,7 @@ mod offsets;
 mod pace;
 mod progress;
 pub(crate) mod reading;
+mod retention;
 mod session_partitions;
 pub(crate) mod sessions;
 mod settings;

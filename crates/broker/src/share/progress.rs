@@ -29,8 +29,12 @@ impl ShareService {
     }
 
     pub(crate) async fn report_progress(&self, own_id: BrokerId) {
+        self.report_states(own_id, self.0.shared.states.all_stored()).await;
+    }
+
+    /// Returns when the leaders have measured the backlogs of these states, or have failed to.
+    pub(crate) async fn report_states(&self, own_id: BrokerId, mut all: Vec<(Key, Arc<Stored>)>) {
         let image = self.0.shared.image();
-        let mut all = self.0.shared.states.all_stored();
         // A leader that runs out of time must not always skip the same partitions.
         all.shuffle(&mut rand::rng());
         let mut by_leader = BTreeMap::<BrokerId, Vec<_>>::new();

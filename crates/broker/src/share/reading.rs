@@ -133,6 +133,7 @@ impl Reading {
     }
 
     /// A queue's small fetches would often consist of one transaction marker, which librdkafka never acknowledges.
+    /// A group with a dead-letter topic gets markers from redrives.
     fn hide_markers(&mut self) {
         for (found, batch) in self.found.iter_mut().zip(&self.batches) {
             found.is_visible &= !batch.is_control();
@@ -217,7 +218,7 @@ impl Driver {
                 if self.is_lost() {
                     return Err(ErrorCode::NotLeaderOrFollower);
                 }
-                if may_wait {
+                if may_wait || limits.keeps_dead_letters {
                     reading.hide_markers();
                 }
                 let (acquired, _) = self.change(|machine, now| {

@@ -1,6 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::Str;
+use raftsman_protocol::redrive::JOURNAL_SUFFIX;
 use raftsman_types::WallTime;
 
 use super::classic::{Group, GroupState};
@@ -42,6 +43,10 @@ impl Groups {
         stored: &StoredGroup,
         pending: &BTreeSet<(&Str, i32)>,
     ) {
+        // The journal of a killed redrive is needed until the next redrive. Deleting the dead-letter topic empties it.
+        if group_id.ends_with(JOURNAL_SUFFIX) {
+            return;
+        }
         // A group with members keeps the offsets of its subscribed topics.
         let topics = match (&stored.consumer, &stored.streams) {
             (Some(group), _) if !group.is_empty() => Some(group.subscribed_topics()),

@@ -29,7 +29,13 @@ impl OffsetRanges {
         self.0.iter().map(|range| range.end - range.start).sum()
     }
 
-    fn first_from(&self, offset: Offset) -> Option<Offset> {
+    pub(super) fn count_within(&self, within: &Range<Offset>) -> i64 {
+        let from = self.0[self.0.partition_point(|range| range.end <= within.start)..].iter();
+        let overlapping = from.take_while(|range| range.start < within.end);
+        overlapping.map(|range| range.end.min(within.end) - range.start.max(within.start)).sum()
+    }
+
+    pub fn first_from(&self, offset: Offset) -> Option<Offset> {
         self.0.get(self.0.partition_point(|range| range.end <= offset)).map(|range| range.start.max(offset))
     }
 

@@ -66,7 +66,7 @@ impl KeptPartition {
         let state_epoch = stored.state_epoch;
         let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count }, &there);
         let (finished_count, batches) = if lacks_any { (-1, there) } else { (0, Vec::new()) };
-        let change = Change { state_epoch, leader_epoch, start, finished_count, batches };
+        let change = Change { state_epoch, leader_epoch, start, finished_count, log_start: 0, batches };
         let kept = KeptPartition {
             machine,
             state_epoch,
@@ -113,6 +113,7 @@ impl KeptPartition {
             leader_epoch: self.leader_epoch,
             start: self.machine.start(),
             finished_count: self.machine.finished_count(),
+            log_start: self.machine.log_start,
             batches: self.unstored_batches(),
         };
         self.sent = StoredPosition::new(change.start, change.finished_count, &change.batches).max(self.confirmed);

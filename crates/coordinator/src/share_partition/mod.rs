@@ -21,6 +21,7 @@ mod acknowledge;
 mod acquire;
 mod backlog;
 mod backoff;
+mod census;
 mod dead_letters;
 mod inspect;
 mod kept;
@@ -41,6 +42,7 @@ pub use acknowledge::{AcknowledgedBatch, Acknowledgement};
 pub use acquire::{AcquireRequest, Acquired, BatchRange};
 pub use backlog::{DueRecord, OffsetRanges, OldestDueSearch};
 use backoff::released;
+pub use census::{Census, Counted};
 use dead_letters::given_up;
 pub use dead_letters::{Abandoned, DeadLetters};
 pub use inspect::{DeliveryRules, InspectedRecords, Inspection};
@@ -205,6 +207,11 @@ impl SharePartition {
                 self.advance();
             }
         }
+    }
+
+    /// The number of records that members hold.
+    pub fn acquired_count(&self) -> i64 {
+        self.spans.count(Kind::Acquired)
     }
 
     /// Whether any member holds records.

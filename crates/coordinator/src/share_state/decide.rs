@@ -15,7 +15,7 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
     let next = match &request.action {
         Action::Initialize { state_epoch, start } => decide_initialize(stored, *state_epoch, *start),
         Action::Read { leader_epoch } => read(stored, *leader_epoch),
-        Action::Write(change) => decide_write(stored, change),
+        Action::Write(change) => decide_write(stored, change, now),
         Action::Summarize => return (Vec::new(), Ok(stored.cloned())),
         Action::Rewrite => match stored {
             Some(stored) => Ok((**stored).clone()),
@@ -70,6 +70,10 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
     if next.batches.len() < MIN_BATCHES_FOR_UPDATE || change.replaces_all() || next.state_epoch != before.state_epoch {
         return None;
     }
+    // Only a snapshot has the number of removed records.
+    if next.removed_count != before.removed_count {
+        return None;
+    }
     let batches = since_snapshot(before, &change.batches, next.start);
     // Write a snapshot instead once the updates since the last snapshot are together as large as a snapshot. Earlier
     // updates are not kept, so their total size is an estimate. It assumes that each update was larger than the one
@@ -91,7 +95,8 @@ fn decide_initialize(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64)
     if before.state_epoch > state_epoch {
         return Err(ErrorCode::FencedStateEpoch);
     }
-    Ok(Stored { state_epoch, start, finished_count: if start < 0 { -1 } else { 0 }, batches: Vec::new(), ..before })
+    let finished_count = if start < 0 { -1 } else { 0 };
+    Ok(Stored { state_epoch, start, finished_count, batches: Vec::new(), removed_count: 0, removed_ms: 0, ..before })
 }
 
 fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, ErrorCode> {
@@ -102,7 +107,7 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
     Ok(Stored { leader_epoch, ..before })
 }
 
-fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
+fn decide_write(stored: Option<&Arc<Stored>>, change: &Change, now: WallTime) -> Result<Stored, ErrorCode> {
     // A partition leader sends `Action::Read` before it writes, and that creates the share state. If the state is
     // missing now, it has been deleted since.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
@@ -120,7 +125,10 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored,
             (start, merge(&before.batches, &change.batches, start))
         }
     };
+    let removed = before.unfinished_below(change.log_start.min(start));
     Ok(Stored {
+        removed_count: before.removed_count.saturating_add(removed),
+        removed_ms: if removed > 0 { now.0 } else { before.removed_ms },
         state_epoch: change.state_epoch,
         leader_epoch: change.leader_epoch,
         start,

@@ -60,6 +60,10 @@ pub struct Stored {
     pub finished_count: i32,
     pub created_ms: i64,
     pub written_ms: i64,
+    /// The unfinished offsets that were deleted from the log since the last offset reset.
+    pub removed_count: i64,
+    /// When `removed_count` last rose.
+    pub removed_ms: i64,
     pub batches: Vec<StateBatch>,
     /// The batches that ShareUpdate records have changed since the last snapshot. They are already merged into
     /// `batches`. `None` if there was no update.
@@ -74,6 +78,15 @@ impl Stored {
         let runs = batches.chunk_by(|a, b| a.last == b.first - 1);
         runs.map(|run| run[0].first.max(self.start)..run[run.len() - 1].last.saturating_add(1)).collect()
     }
+
+    /// The number of unfinished offsets below `end`.
+    pub fn unfinished_below(&self, end: Offset) -> i64 {
+        if self.start <= NOT_BEGUN || end <= self.start {
+            return 0;
+        }
+        let finished = self.finished_ranges().into_iter().map(|range| range.end.min(end) - range.start.min(end));
+        end - self.start - finished.sum::<i64>()
+    }
 }
 
 /// The state before the first write.
@@ -87,6 +100,8 @@ impl Default for Stored {
             finished_count: -1,
             created_ms: 0,
             written_ms: 0,
+            removed_count: 0,
+            removed_ms: 0,
             batches: Vec::new(),
             updates: None,
         }
@@ -131,6 +146,8 @@ pub struct Change {
     /// meaning: replace the stored state instead of merging into it. A partition leader sends that if the stored state
     /// refers to records that its log has lost.
     pub finished_count: i32,
+    /// The log start offset if it has passed unfinished records, and otherwise 0.
+    pub log_start: Offset,
     /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
 }

@@ -97,6 +97,8 @@ fn snapshot_value(stored: &Stored) -> ShareSnapshotValue {
         delivery_complete_count: stored.finished_count,
         create_timestamp: stored.created_ms,
         write_timestamp: stored.written_ms,
+        removed_count: stored.removed_count,
+        removed_ms: stored.removed_ms,
         state_batches: stored.batches.iter().map(batch_value).collect(),
     }
 }
@@ -110,6 +112,8 @@ fn snapshot(value: ShareSnapshotValue) -> Stored {
         finished_count: value.delivery_complete_count,
         created_ms: value.create_timestamp,
         written_ms: value.write_timestamp,
+        removed_count: value.removed_count,
+        removed_ms: value.removed_ms,
         batches: value.state_batches.into_iter().map(batch).collect(),
         updates: None,
     }

@@ -53,7 +53,22 @@ fn an_update_outlives_neither_a_reset_nor_a_deletion() {
 }
 
 fn change(state_epoch: i32, leader_epoch: i32, start: Offset, batches: Vec<StateBatch>) -> Action {
-    Action::Write(Change { state_epoch, leader_epoch, start, finished_count: 0, batches })
+    Action::Write(Change { state_epoch, leader_epoch, start, finished_count: 0, log_start: 0, batches })
+}
+
+#[test]
+fn removed_records_are_counted_once_and_until_a_reset() {
+    let mut state = State::new();
+    write(&mut state, Action::Read { leader_epoch: 1 });
+    write(&mut state, change(0, 1, 0, (1..40).map(|n| batch(2 * n, 2 * n, FINISHED, 1)).collect()));
+    let trim =
+        Change { state_epoch: 0, leader_epoch: 1, start: 9, finished_count: 0, log_start: 7, batches: Vec::new() };
+    for _ in 0..2 {
+        ask(&mut state, Action::Write(trim.clone())).unwrap();
+        assert_eq!((state[&key()].removed_count, state[&key()].removed_ms), (4, 5));
+    }
+    write(&mut state, Action::Initialize { state_epoch: 1, start: 9 });
+    assert_eq!(state[&key()].removed_count, 0);
 }
 
 #[test]
@@ -124,7 +139,8 @@ fn odd_writes_are_stored_in_order() {
     ask(&mut state, Action::Read { leader_epoch: 1 }).unwrap();
     let odd = vec![batch(9, Offset::MAX, FINISHED, 1), batch(Offset::MIN, 6, FINISHED, 1), batch(8, 7, 0, 1)];
     for finished_count in [0, -1] {
-        let change = Change { state_epoch: 0, leader_epoch: 1, start: 5, finished_count, batches: odd.clone() };
+        let change =
+            Change { state_epoch: 0, leader_epoch: 1, start: 5, finished_count, log_start: 0, batches: odd.clone() };
         let stored = ask(&mut state, Action::Write(change)).unwrap().unwrap();
         assert_eq!(stored.batches, [batch(5, 6, FINISHED, 1), batch(9, Offset::MAX - 1, FINISHED, 1)]);
         assert_eq!(stored.finished_count, i32::MAX);

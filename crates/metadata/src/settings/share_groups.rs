@@ -12,6 +12,12 @@ impl MetadataImage {
         has_queue_settings || self.delivery_delay_ms(topic).is_some()
     }
 
+    /// Whether the records of a topic are jobs to a share group: it is a queue, or has a dead-letter topic.
+    pub fn has_jobs(&self, group: &str, topic: &TopicImage) -> bool {
+        self.is_queue(group, topic)
+            || self.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).is_some_and(|it| !it.is_empty())
+    }
+
     /// Checks that every broker supports `share.retry.backoff.ms` and `share.delivery.order=key`, if the group's
     /// settings use either.
     ///

@@ -14,6 +14,8 @@ pub struct AlterShareGroupOffsetsRequest {
     pub group_id: Str,
     /// Version 0.
     pub topics: Vec<AlterShareGroupOffsetsRequestTopic>,
+    /// Version 0, tag 10000.
+    pub only_advances: bool,
 }
 
 impl Message for AlterShareGroupOffsetsRequest {
@@ -22,11 +24,19 @@ impl Message for AlterShareGroupOffsetsRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self {
+        let mut value = Self {
             group_id: r.string(true)?,
             topics: r.array(true, 3, |r| AlterShareGroupOffsetsRequestTopic::decode(r, version))?,
+            only_advances: false,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.only_advances = r.bool()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -34,7 +44,14 @@ impl Message for AlterShareGroupOffsetsRequest {
         check_encode_version::<Self>(version)?;
         w.string(&self.group_id, true)?;
         w.array(&self.topics, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_only_advances = self.only_advances;
+        w.uvarint(u32::from(has_only_advances));
+        if has_only_advances {
+            w.tagged_field(10000, |w| {
+                w.bool(self.only_advances);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

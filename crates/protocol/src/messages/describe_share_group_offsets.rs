@@ -16,6 +16,8 @@ pub struct DescribeShareGroupOffsetsRequest {
     pub only_waiting: bool,
     /// Versions 0-1, tag 10010.
     pub includes_finished: bool,
+    /// Version 1, tag 10020, dropped in others.
+    pub includes_jobs: bool,
 }
 
 impl Message for DescribeShareGroupOffsetsRequest {
@@ -28,12 +30,14 @@ impl Message for DescribeShareGroupOffsetsRequest {
             groups: r.array(true, 3, |r| DescribeShareGroupOffsetsRequestGroup::decode(r, version))?,
             only_waiting: false,
             includes_finished: false,
+            includes_jobs: false,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 if version >= 1 => value.only_waiting = r.bool()?,
                 10010 => value.includes_finished = r.bool()?,
+                10020 if version >= 1 => value.includes_jobs = r.bool()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -52,7 +56,8 @@ impl Message for DescribeShareGroupOffsetsRequest {
         }
         let has_only_waiting = version >= 1 && self.only_waiting;
         let has_includes_finished = self.includes_finished;
-        w.uvarint(u32::from(has_only_waiting) + u32::from(has_includes_finished));
+        let has_includes_jobs = version >= 1 && self.includes_jobs;
+        w.uvarint(u32::from(has_only_waiting) + u32::from(has_includes_finished) + u32::from(has_includes_jobs));
         if has_only_waiting {
             w.tagged_field(10000, |w| {
                 w.bool(self.only_waiting);
@@ -62,6 +67,12 @@ impl Message for DescribeShareGroupOffsetsRequest {
         if has_includes_finished {
             w.tagged_field(10010, |w| {
                 w.bool(self.includes_finished);
+                Ok(())
+            })?;
+        }
+        if has_includes_jobs {
+            w.tagged_field(10020, |w| {
+                w.bool(self.includes_jobs);
                 Ok(())
             })?;
         }
@@ -282,6 +293,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub waiting: DescribedWaiting,
     /// Versions 0-1, tag 10010, nullable, default null.
     pub finished_bounds: Option<Vec<i64>>,
+    /// Version 1, tag 10020, dropped in others.
+    pub jobs: DescribedJobs,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -296,6 +309,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             may_wait: false,
             waiting: DescribedWaiting::default(),
             finished_bounds: None,
+            jobs: DescribedJobs::default(),
         }
     }
 }
@@ -312,6 +326,7 @@ impl DescribeShareGroupOffsetsResponsePartition {
             may_wait: false,
             waiting: DescribedWaiting::default(),
             finished_bounds: None,
+            jobs: DescribedJobs::default(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
@@ -319,6 +334,7 @@ impl DescribeShareGroupOffsetsResponsePartition {
                 10000 if version >= 1 => value.may_wait = r.bool()?,
                 10001 if version >= 1 => value.waiting = DescribedWaiting::decode(r, version)?,
                 10010 => value.finished_bounds = r.nullable_array(true, 8, Reader::i64)?,
+                10020 if version >= 1 => value.jobs = DescribedJobs::decode(r, version)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -338,7 +354,10 @@ impl DescribeShareGroupOffsetsResponsePartition {
         let has_may_wait = version >= 1 && self.may_wait;
         let has_waiting = version >= 1 && self.waiting != DescribedWaiting::default();
         let has_finished_bounds = self.finished_bounds.is_some();
-        w.uvarint(u32::from(has_may_wait) + u32::from(has_waiting) + u32::from(has_finished_bounds));
+        let has_jobs = version >= 1 && self.jobs != DescribedJobs::default();
+        w.uvarint(
+            u32::from(has_may_wait) + u32::from(has_waiting) + u32::from(has_finished_bounds) + u32::from(has_jobs),
+        );
         if has_may_wait {
             w.tagged_field(10000, |w| {
                 w.bool(self.may_wait);
@@ -356,6 +375,9 @@ impl DescribeShareGroupOffsetsResponsePartition {
                 })?;
                 Ok(())
             })?;
+        }
+        if has_jobs {
+            w.tagged_field(10020, |w| self.jobs.encode(w, version))?;
         }
         Ok(())
     }
@@ -409,6 +431,82 @@ impl DescribedWaiting {
         w.i64(self.next_due_ms);
         w.i64(self.blocking_offset);
         w.bool(self.is_limit_reached);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeShareGroupOffsetsResponse`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DescribedJobs {
+    /// Version 1, default -1.
+    pub unfinished: i64,
+    /// Version 1.
+    pub finished: i64,
+    /// Version 1.
+    pub running: i64,
+    /// Version 1.
+    pub retrying: i64,
+    /// Version 1.
+    pub behind_key: i64,
+    /// Version 1, default -1.
+    pub scheduled: i64,
+    /// Version 1, default -1.
+    pub ready: i64,
+    /// Version 1, default -1.
+    pub oldest_due_ms: i64,
+    /// Version 1.
+    pub log_start_offset: i64,
+    /// Version 1.
+    pub removed: i64,
+}
+
+impl Default for DescribedJobs {
+    fn default() -> Self {
+        Self {
+            unfinished: -1,
+            finished: 0,
+            running: 0,
+            retrying: 0,
+            behind_key: 0,
+            scheduled: -1,
+            ready: -1,
+            oldest_due_ms: -1,
+            log_start_offset: 0,
+            removed: 0,
+        }
+    }
+}
+
+impl DescribedJobs {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            unfinished: r.i64()?,
+            finished: r.i64()?,
+            running: r.i64()?,
+            retrying: r.i64()?,
+            behind_key: r.i64()?,
+            scheduled: r.i64()?,
+            ready: r.i64()?,
+            oldest_due_ms: r.i64()?,
+            log_start_offset: r.i64()?,
+            removed: r.i64()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.unfinished);
+        w.i64(self.finished);
+        w.i64(self.running);
+        w.i64(self.retrying);
+        w.i64(self.behind_key);
+        w.i64(self.scheduled);
+        w.i64(self.ready);
+        w.i64(self.oldest_due_ms);
+        w.i64(self.log_start_offset);
+        w.i64(self.removed);
         w.uvarint(0);
         Ok(())
     }

@@ -170,19 +170,33 @@ pub struct PartitionResult {
     pub start_offset: i64,
     /// Version 0.
     pub state_batches: Vec<StateBatch>,
+    /// Version 0, tag 10000.
+    pub removed_count: i64,
+    /// Version 0, tag 10001.
+    pub removed_ms: i64,
 }
 
 impl PartitionResult {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             partition: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string(true)?,
             state_epoch: r.i32()?,
             start_offset: r.i64()?,
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
+            removed_count: 0,
+            removed_ms: 0,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.removed_count = r.i64()?,
+                10001 => value.removed_ms = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -193,7 +207,21 @@ impl PartitionResult {
         w.i32(self.state_epoch);
         w.i64(self.start_offset);
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_removed_count = self.removed_count != 0;
+        let has_removed_ms = self.removed_ms != 0;
+        w.uvarint(u32::from(has_removed_count) + u32::from(has_removed_ms));
+        if has_removed_count {
+            w.tagged_field(10000, |w| {
+                w.i64(self.removed_count);
+                Ok(())
+            })?;
+        }
+        if has_removed_ms {
+            w.tagged_field(10001, |w| {
+                w.i64(self.removed_ms);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 

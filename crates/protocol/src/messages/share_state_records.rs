@@ -65,6 +65,10 @@ pub struct ShareSnapshotValue {
     pub write_timestamp: i64,
     /// Version 0.
     pub state_batches: Vec<StateBatch>,
+    /// Version 0, tag 10000.
+    pub removed_count: i64,
+    /// Version 0, tag 10001.
+    pub removed_ms: i64,
 }
 
 impl Default for ShareSnapshotValue {
@@ -78,6 +82,8 @@ impl Default for ShareSnapshotValue {
             create_timestamp: 0,
             write_timestamp: 0,
             state_batches: Vec::new(),
+            removed_count: 0,
+            removed_ms: 0,
         }
     }
 }
@@ -97,11 +103,15 @@ impl Message for ShareSnapshotValue {
             create_timestamp: r.i64()?,
             write_timestamp: r.i64()?,
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
+            removed_count: 0,
+            removed_ms: 0,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.delivery_complete_count = r.i32()?,
+                10000 => value.removed_count = r.i64()?,
+                10001 => value.removed_ms = r.i64()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -119,10 +129,24 @@ impl Message for ShareSnapshotValue {
         w.i64(self.write_timestamp);
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
         let has_delivery_complete_count = self.delivery_complete_count != -1;
-        w.uvarint(u32::from(has_delivery_complete_count));
+        let has_removed_count = self.removed_count != 0;
+        let has_removed_ms = self.removed_ms != 0;
+        w.uvarint(u32::from(has_delivery_complete_count) + u32::from(has_removed_count) + u32::from(has_removed_ms));
         if has_delivery_complete_count {
             w.tagged_field(0, |w| {
                 w.i32(self.delivery_complete_count);
+                Ok(())
+            })?;
+        }
+        if has_removed_count {
+            w.tagged_field(10000, |w| {
+                w.i64(self.removed_count);
+                Ok(())
+            })?;
+        }
+        if has_removed_ms {
+            w.tagged_field(10001, |w| {
+                w.i64(self.removed_ms);
                 Ok(())
             })?;
         }

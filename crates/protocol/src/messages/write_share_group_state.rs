@@ -83,6 +83,8 @@ pub struct PartitionData {
     pub delivery_complete_count: i32,
     /// Versions 0-1.
     pub state_batches: Vec<StateBatch>,
+    /// Versions 0-1, tag 10000.
+    pub log_start_offset: i64,
 }
 
 impl Default for PartitionData {
@@ -94,21 +96,30 @@ impl Default for PartitionData {
             start_offset: 0,
             delivery_complete_count: -1,
             state_batches: Vec::new(),
+            log_start_offset: 0,
         }
     }
 }
 
 impl PartitionData {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             partition: r.i32()?,
             state_epoch: r.i32()?,
             leader_epoch: r.i32()?,
             start_offset: r.i64()?,
             delivery_complete_count: if version >= 1 { r.i32()? } else { -1 },
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
+            log_start_offset: 0,
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.log_start_offset = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -121,7 +132,14 @@ impl PartitionData {
             w.i32(self.delivery_complete_count);
         }
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_log_start_offset = self.log_start_offset != 0;
+        w.uvarint(u32::from(has_log_start_offset));
+        if has_log_start_offset {
+            w.tagged_field(10000, |w| {
+                w.i64(self.log_start_offset);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

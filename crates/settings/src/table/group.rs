@@ -69,6 +69,9 @@ settings! {
         [Guard::Never]
         "Number of records per partition that may wait for a retry, their due time or their key before the share group \
          stops reading ahead."
+    SHARE_QUEUE_KEPT_TOPICS: String = "share.queue.kept.topics", TEXT, "", Running, Live WhereSet, Raftsman;
+        [Guard::Never]
+        "Comma-separated topics that `raftsman queues delete` keeps, because they existed before the queue."
     SHARE_RECORD_LOCK_DURATION_MS: i32 = "share.record.lock.duration.ms", int(1000), "30000", Running, Live, Kafka,
         &[same(node::GROUP_SHARE_RECORD_LOCK_DURATION_MS)];
         [Guard::Jobs(Lower, REPEATS_JOBS)]

@@ -16,7 +16,10 @@ pub(super) async fn describe(ctx: &Context) -> Result<Vec<DescribedFinding>, Clo
     let loading = ctx.state.share.wait_for_stored_states().await;
     let state = ctx.state.clone();
     // A replica can be locked while it writes.
-    let collecting = tokio::task::spawn_blocking(move || (state.share.findings(), state.replicas.retention_holds()));
+    let collecting = tokio::task::spawn_blocking(move || {
+        let endangered = state.share.endangered_jobs(state.config.node_id, &state.config.raw);
+        ([state.share.findings(), endangered].concat(), state.replicas.retention_holds())
+    });
     let (mut findings, holds) =
         collecting.await.map_err(|error| CloseReason::because(format!("cannot check the partitions: {error}")))?;
     findings.extend(loading);

@@ -49,7 +49,7 @@ pub async fn handle(
         for asked in &topic.partitions {
             let error = match id {
                 Ok(id) if has_partition(ctx, id, asked.partition_index) => {
-                    reset(ctx, &group, id, asked, epoch).await.err().unwrap_or(ErrorCode::None)
+                    reset(ctx, &group, id, asked, epoch, request.only_advances).await.err().unwrap_or(ErrorCode::None)
                 }
                 Ok(_) => ErrorCode::UnknownTopicOrPartition,
                 Err(error) => error,
@@ -70,29 +70,38 @@ pub async fn handle(
 }
 
 /// Stores a partition's start offset. A restore or a cluster link also sends the offset ranges that the group has
-/// already finished, and these ranges are stored as acknowledged.
+/// already finished, and these ranges are stored as acknowledged. With `only_advances`, both are merged into
+/// the stored state, so that a late request of a redrive undoes nothing.
 async fn reset(
     ctx: &Context,
     group: &Str,
     topic: Uuid,
     asked: &AlterShareGroupOffsetsRequestPartition,
     state_epoch: i32,
+    only_advances: bool,
 ) -> Result<(), ErrorCode> {
     let send = |action| ask(ctx, group, topic, asked.partition_index, action);
     let start = asked.start_offset;
-    if asked.finished_ranges.is_empty() {
+    if asked.finished_ranges.is_empty() && !only_advances {
         return send(Action::Initialize { state_epoch, start }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
     // One write replaces both the start offset and the ranges, so that an interruption leaves the previous state.
     let leader_epoch = if let Some(stored) = send(Action::Summarize).await? {
         stored.leader_epoch
+    } else if only_advances {
+        // A read creates the state, but keeps one that another request has created meanwhile.
+        send(Action::Read { leader_epoch: 0 }).await?;
+        0
     } else {
         send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
         let at = TopicIdPartition { topic_id: TopicId(topic), partition: asked.partition_index };
         ctx.state.metadata.load().partition(at).map_or(0, |partition| partition.leader_epoch.0)
     };
-    send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)
+    let finished_count = if only_advances { 0 } else { -1 };
+    send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count, log_start: 0, batches }))
+        .await
+        .map(drop)
 }
 
 /// Converts the request's finished ranges to acknowledged state batches. Returns `None` unless the ranges are sorted,

@@ -18,7 +18,7 @@ use raftsman_replica::Isolation;
 use raftsman_types::{ErrorCode, Offset, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
-use super::{finished, waiting};
+use super::{finished, jobs, waiting};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
@@ -40,6 +40,9 @@ pub async fn handle(
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|asked| asked.topics.is_some() || seen.insert(asked.group_id.clone()));
     let mut groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;
+    if request.includes_jobs {
+        jobs::add(ctx, &mut groups).await;
+    }
     if request.includes_finished {
         finished::add(ctx, &mut groups).await;
     }
@@ -106,8 +109,7 @@ async fn describe_one(
         Err(error) => return DescribeShareGroupOffsetsResponsePartition { error_code: error.code(), ..none },
     };
     if only_waiting {
-        let waiting = waiting::describe_local(ctx, group, at).unwrap_or_default();
-        return DescribeShareGroupOffsetsResponsePartition { waiting, ..none };
+        return waiting::describe_local(ctx, group, at);
     }
     let may_wait = waiting::may_wait(ctx, group, at);
     let stored = match ask(ctx, group, at.topic_id.0, partition_index, Action::Summarize).await {
@@ -126,7 +128,7 @@ async fn describe_one(
         leader_epoch: stored.leader_epoch,
         lag,
         may_wait,
-        waiting: waiting.unwrap_or_default(),
+        waiting: waiting.unwrap_or_default().waiting,
         ..none
     }
 }

@@ -5,6 +5,7 @@ pub(super) mod alter_share_group_offsets;
 pub(super) mod delete_share_group_offsets;
 pub(super) mod describe_share_group_offsets;
 mod finished;
+mod jobs;
 mod offsets;
 pub(super) mod report_share_progress;
 pub(super) mod share_acknowledge;

@@ -65,6 +65,8 @@ pub async fn read(
                 error_code,
                 state_epoch: stored.as_ref().map_or(0, |stored| stored.state_epoch),
                 start_offset: stored.as_ref().map_or(NOT_BEGUN, |stored| stored.start),
+                removed_count: stored.as_ref().map_or(0, |stored| stored.removed_count),
+                removed_ms: stored.as_ref().map_or(0, |stored| stored.removed_ms),
                 state_batches: stored.iter().flat_map(|stored| &stored.batches).map(batch).collect(),
                 ..Default::default()
             }
@@ -103,6 +105,7 @@ fn change(asked: &write::PartitionData, version: i16) -> Change {
         start: asked.start_offset,
         // Version 0 has no `delivery_complete_count`.
         finished_count: if version == 0 { 0 } else { asked.delivery_complete_count },
+        log_start: asked.log_start_offset,
         batches: asked.state_batches.iter().map(batch).collect(),
     }
 }

@@ -4,10 +4,11 @@
 
 use std::time::Duration;
 
+use raftsman_coordinator::share_state::NOT_BEGUN;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
-    DescribedWaiting,
+    DescribeShareGroupOffsetsResponsePartition, DescribedJobs, DescribedWaiting,
 };
 use raftsman_types::TopicIdPartition;
 
@@ -22,9 +23,36 @@ pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> b
     image.topic(at.topic_id).is_some_and(|topic| image.is_queue(group_id, topic))
 }
 
+/// Describes what only a partition's leader knows.
+pub(super) fn describe_local(
+    ctx: &Context,
+    group_id: &Str,
+    at: TopicIdPartition,
+) -> DescribeShareGroupOffsetsResponsePartition {
+    let jobs = ctx.state.share.backlog(group_id, at).map(|backlog| DescribedJobs {
+        unfinished: backlog.records,
+        finished: backlog.finished,
+        running: backlog.running,
+        retrying: backlog.retrying,
+        behind_key: backlog.behind_key,
+        scheduled: backlog.scheduled.unwrap_or(-1),
+        ready: backlog.ready().unwrap_or(-1),
+        oldest_due_ms: backlog.oldest_due_age.and_then(|age| age.as_millis().try_into().ok()).unwrap_or(-1),
+        log_start_offset: backlog.log_start,
+        removed: 0,
+    });
+    DescribeShareGroupOffsetsResponsePartition {
+        partition_index: at.partition,
+        start_offset: NOT_BEGUN,
+        waiting: local_waiting(ctx, group_id, at).unwrap_or_default(),
+        jobs: jobs.unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
 /// Describes the group's waiting records in a partition. Returns `None` unless this broker leads the partition and has
 /// loaded its share state.
-pub(super) fn describe_local(ctx: &Context, group_id: &Str, at: TopicIdPartition) -> Option<DescribedWaiting> {
+fn local_waiting(ctx: &Context, group_id: &Str, at: TopicIdPartition) -> Option<DescribedWaiting> {
     let summary = ctx.state.share.waiting(group_id, at)?;
     Some(DescribedWaiting {
         backoff: summary.backoff,
@@ -36,22 +64,22 @@ pub(super) fn describe_local(ctx: &Context, group_id: &Str, at: TopicIdPartition
     })
 }
 
-/// Asks the partition's leader for the group's waiting records. Returns `None` if the partition has no leader, or the
+/// Asks the partition's leader for [`describe_local`]. Returns `None` if the partition has no leader, or the
 /// leader does not respond.
 pub(super) async fn ask_leader(
     ctx: &Context,
     group_id: &Str,
     topic_name: &Str,
     at: TopicIdPartition,
-) -> Option<DescribedWaiting> {
+) -> Option<DescribeShareGroupOffsetsResponsePartition> {
     let leader = ctx.state.metadata.load().partition(at)?.leader?;
     if leader == ctx.state.config.node_id {
-        return describe_local(ctx, group_id, at);
+        return Some(describe_local(ctx, group_id, at));
     }
     let topic =
         DescribeShareGroupOffsetsRequestTopic { topic_name: topic_name.clone(), partitions: vec![at.partition] };
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: group_id.clone(), topics: Some(vec![topic]) };
     let request = DescribeShareGroupOffsetsRequest { groups: vec![group], only_waiting: true, ..Default::default() };
     let mut response = ctx.state.transactions.peers().ask(leader, &request, VERSION, TIMEOUT).await.ok()?;
-    Some(response.groups.pop()?.topics.pop()?.partitions.pop()?.waiting)
+    response.groups.pop()?.topics.pop()?.partitions.pop()
 }
