@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_types::{CollectMap, TopicPartition};
 use tokio::task::JoinSet;
 
@@ -32,9 +33,17 @@ pub struct Group {
     pub unfinished: BTreeMap<TopicPartition, i64>,
     /// The partitions in which records of a share group can wait. `None` where their number is unknown.
     pub waiting: BTreeMap<TopicPartition, Option<crate::WaitingRecords>>,
+    /// The partitions of a share group whose leaders have counted their records.
+    pub jobs: BTreeMap<TopicPartition, crate::Jobs>,
 }
 
 impl Group {
+    /// The queue whose redrives this group records. Such a group has no members, and is not expected to make progress.
+    pub fn redriven_queue(&self) -> Option<&str> {
+        let suffix = if self.kind == Kind::Share { RECORD_SUFFIX } else { JOURNAL_SUFFIX };
+        self.described.group_id.strip_suffix(suffix).filter(|_| self.described.members.is_empty())
+    }
+
     /// The type to show. A classic group whose members are not consumers has its protocol type, such as `connect`.
     pub fn type_name(&self) -> &str {
         match self.described.protocol_type.as_str() {
@@ -88,6 +97,7 @@ impl Kind {
 /// The coordinator does not respond, or rejects the request.
 pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
     let mut waiting = BTreeMap::new();
+    let mut jobs = BTreeMap::new();
     let (described, committed, unfinished) = match kind {
         Kind::Consumer => {
             let (described, committed) =
@@ -107,11 +117,13 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
             };
             let committed = offsets.iter().filter_map(start).collect_map();
             waiting.extend(offsets.iter().filter(|(_, it)| it.may_wait).map(|(at, it)| (at.clone(), it.waiting)));
-            let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, offset.lag?))).collect_map();
+            jobs.extend(offsets.iter().filter_map(|(at, it)| Some((at.clone(), it.jobs?))));
+            let count = |offset: crate::ShareOffset| offset.jobs.map(|jobs| jobs.unfinished).or(offset.lag);
+            let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, count(offset)?))).collect_map();
             (described.group, committed, unfinished)
         }
     };
-    Ok(Group { kind, described, committed, unfinished, waiting })
+    Ok(Group { kind, described, committed, unfinished, waiting, jobs })
 }
 
 /// Describes groups concurrently, and returns them sorted by name. Groups that cannot be described, for example
@@ -188,6 +200,7 @@ mod tests {
                 committed: BTreeMap::new(),
                 unfinished: BTreeMap::new(),
                 waiting: BTreeMap::new(),
+                jobs: BTreeMap::new(),
             };
             assert_eq!(group.type_name(), expected);
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use raftsman_records::ConsumerLag;
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 
 use crate::Offsets;
 use crate::any_group::{Group, Kind};
@@ -81,12 +81,16 @@ impl GroupLags {
     }
 
     pub fn oldest_ms(&self, group: &Group) -> Option<i64> {
-        group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(|at| self.age_ms(group, at)).max()
+        let age_ms = |at| match group.jobs.get(at).and_then(|jobs| jobs.oldest_due_ms) {
+            Some(due_ms) => (due_ms > 0).then_some(due_ms),
+            None => self.age_ms(group, at),
+        };
+        group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(age_ms).max()
     }
 
     /// Why the group's committed offset is out of range, if it is.
     pub fn range_problem(&self, group: &Group, at: &TopicPartition) -> Option<String> {
-        let unread = self.unread(group, at)?;
+        let unread = self.unread(group, at).filter(|_| group.redriven_queue().is_none())?;
         let offset = group.committed.get(at)?.offset;
         // The deleted offsets may have been markers or gaps.
         let why = match (unread.records, unread.deleted) {
@@ -117,12 +121,24 @@ impl GroupLags {
         has_skipped && unread.age.is_none() && self.blocking_transaction(group, at).is_none()
     }
 
+    /// A number that rises when a share group finishes a record, which need not move its start offset.
+    fn finished(&self, group: &Group, at: &TopicPartition) -> Option<i64> {
+        group.jobs.get(at).map(|jobs| jobs.finished).or_else(|| Some(self.ends.get(at)? - group.unfinished.get(at)?))
+    }
+
     /// Whether the group has unread records that it could receive now.
     pub fn has_due_records(&self, group: &Group, at: &TopicPartition) -> bool {
-        if self.is_upper_bound(group, at) {
+        if self.is_upper_bound(group, at) || group.redriven_queue().is_some() {
             return false;
         }
         let Some(count) = self.lag(group, at).max.filter(|count| *count > 0) else { return false };
+        if let Some(jobs) = group.jobs.get(at) {
+            match jobs.scheduled {
+                Some(scheduled) => return jobs.running + jobs.retrying + jobs.behind_key + scheduled < jobs.unfinished,
+                None if jobs.oldest_due_ms == Some(0) => return false,
+                None => {}
+            }
+        }
         if let Some(waiting) = group.waiting.get(at).copied().flatten() {
             return waiting.next_due_ms.is_none() || waiting.backoff + waiting.delayed + waiting.blocked < count;
         }
@@ -131,7 +147,7 @@ impl GroupLags {
 }
 
 /// Detects the partitions in which a group makes no progress, by comparing observations. Progress in other
-/// partitions is ignored.
+/// partitions is ignored, except in a queue, whose workers all read every partition.
 #[derive(Debug, Default)]
 pub struct Stalls {
     observed_ms: i64,
@@ -142,6 +158,8 @@ pub struct Stalls {
 #[derive(Debug, Default)]
 struct WatchedGroup {
     backlogs: BTreeMap<TopicPartition, Backlog>,
+    /// See [`GroupLags::finished`].
+    finished: Offsets,
     /// The committed offsets, if the group has no members.
     standalone_offsets: Option<Vec<i64>>,
     /// When these offsets last changed. Consumers that assign their own partitions commit without being members.
@@ -152,7 +170,6 @@ struct WatchedGroup {
 #[derive(Debug, Clone, Copy)]
 struct Backlog {
     committed: Option<i64>,
-    unfinished: Option<i64>,
     blocking_transaction: Option<i64>,
     /// The last stable offset when the backlog was first seen.
     end: Option<i64>,
@@ -186,19 +203,24 @@ impl Stalls {
         self.observed_ms = now_ms;
         for group in groups {
             let earlier = before.remove(&group.described.group_id).unwrap_or_default();
+            let finished = group.committed.keys().filter_map(|at| Some((at.clone(), lags.finished(group, at)?)));
+            let finished = finished.collect_map();
+            let has_finished = |at| earlier.finished.get(at).is_some_and(|before| Some(before) < finished.get(at));
+            // A job stops running when it times out, so a hung worker does not count for longer.
+            let is_working = group.jobs.values().any(|jobs| jobs.running > 0)
+                || !group.waiting.is_empty() && finished.keys().any(has_finished);
             let mut backlogs = BTreeMap::new();
             for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
                 let committed = group.committed.get(at).map(|it| it.offset);
-                let unfinished = group.unfinished.get(at).copied();
                 let end = lags.open_transactions.get(at).or(lags.ends.get(at)).copied();
                 let blocking_transaction = lags.blocking_transaction(group, at);
-                let new = Backlog { committed, unfinished, blocking_transaction, end, since_ms: None };
-                // A share group can finish records without moving its start offset.
+                let new = Backlog { committed, blocking_transaction, end, since_ms: None };
                 let unchanged = earlier.backlogs.get(at).filter(|it| {
                     (it.committed, it.blocking_transaction) == (committed, blocking_transaction)
-                        && it.unfinished <= unfinished
+                        && !is_working
+                        && !has_finished(at)
                 });
-                let mut backlog = Backlog { unfinished, ..*unchanged.unwrap_or(&new) };
+                let mut backlog = *unchanged.unwrap_or(&new);
                 if committed.is_some() || end > backlog.end {
                     backlog.since_ms.get_or_insert(now_ms);
                 }
@@ -211,7 +233,7 @@ impl Stalls {
                     (Some(old), Some(new)) if old != new => Some(now_ms),
                     _ => earlier.standalone_commit_ms,
                 };
-                let watched = WatchedGroup { backlogs, standalone_offsets, standalone_commit_ms };
+                let watched = WatchedGroup { backlogs, finished, standalone_offsets, standalone_commit_ms };
                 self.groups.insert(group.described.group_id.clone(), watched);
             }
         }
@@ -252,7 +274,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::{CommittedOffset, GroupDescription, GroupMember};
+    use crate::{CommittedOffset, GroupDescription, GroupMember, Jobs};
 
     fn at(partition: i32) -> TopicPartition {
         TopicPartition { topic: "t".into(), partition }
@@ -275,8 +297,8 @@ mod tests {
             assignor: "range".to_owned(),
             members: vec![member],
         };
-        let (committed, unfinished, waiting) = Default::default();
-        let mut group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting };
+        let (committed, unfinished, waiting, jobs) = Default::default();
+        let mut group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting, jobs };
         let mut lags = GroupLags::default();
         for (at, (committed, end)) in (0..).map(at).zip(partitions) {
             lags.starts.insert(at.clone(), 0);
@@ -372,6 +394,34 @@ mod tests {
         assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [], "it may have started at the end");
         assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [(0, 15_000)]);
         assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
+    }
+
+    /// A queue with ten unfinished jobs in each partition.
+    fn queue(jobs: [Jobs; 2]) -> (Group, GroupLags) {
+        let (mut group, lags) = observation([(Some(0), 99), (Some(0), 99)]);
+        for (at, jobs) in (0..).map(at).zip(jobs) {
+            group.unfinished.insert(at.clone(), 10);
+            group.waiting.insert(at.clone(), None);
+            group.jobs.insert(at, Jobs { unfinished: 10, ..jobs });
+        }
+        (Group { kind: Kind::Share, ..group }, lags)
+    }
+
+    #[test]
+    fn a_queue_is_stalled_only_if_jobs_are_due_and_none_runs_or_finishes() {
+        let ready = Jobs { scheduled: Some(0), ..Jobs::default() };
+        let waiting = Jobs { scheduled: Some(5), retrying: 3, behind_key: 2, ..ready };
+        assert_eq!(stalled(&|_| queue([ready, waiting])), [(0, 0)]);
+        assert_eq!(stalled(&|finished| queue([ready, Jobs { finished, ..waiting }])), []);
+        assert_eq!(stalled(&|_| queue([ready, Jobs { running: 1, ..ready }])), []);
+        assert_eq!(stalled(&|n| queue([Jobs { running: (n < 2).into(), ..ready }, waiting])), [(0, 15_000)]);
+        let without_members = |name: &str| {
+            let (mut group, lags) = queue([ready; 2]);
+            group.described.members.clear();
+            group.described.group_id = name.to_owned();
+            lags.has_due_records(&group, &at(0))
+        };
+        assert_eq!(["emails", "emails.redrive"].map(without_members), [true, false]);
     }
 
     #[test]

@@ -39,11 +39,11 @@ pub use admin::{
     AbortedTransaction, ApiVersionRange, ByPartition, ClusterDescription, CommittedOffset, ConfigChange, ConfigEntry,
     ConfigResource, ConfigSource, ConfigSynonym, ConsumerGroupDescription, Disk, ElectionType, EligibleLeaders,
     FeatureDescription, FeatureUpdate, FeatureUpgrade, FeaturesDescription, GroupDescription, GroupListing,
-    GroupMember, ListedOffset, LogDirDescription, MemberTarget, NewTopic, NodeDescription, NodeVersions, OffsetAt,
-    ProducerDescription, QuorumDescription, QuorumEndpoint, QuorumReplica, QuotaEntity, QuotaFilter, ReadRecords,
-    ReadRequest, Reassignment, RegisteredBroker, ReplicaSize, ResourceKind, ScramDescription, ShareGroupDescription,
-    ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks, TransactionDescription,
-    TransactionFilter, TransactionListing, UserScram, WaitingRecords,
+    GroupMember, Jobs, ListedOffset, LogDirDescription, MemberTarget, NewTopic, NodeDescription, NodeVersions,
+    OffsetAt, ProducerDescription, QuorumDescription, QuorumEndpoint, QuorumReplica, QuotaEntity, QuotaFilter,
+    ReadRecords, ReadRequest, Reassignment, RegisteredBroker, ReplicaSize, ResourceKind, ScramDescription,
+    ShareGroupDescription, ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks,
+    TransactionDescription, TransactionFilter, TransactionListing, UserScram, WaitingRecords,
 };
 pub use admin::{Adjustment, MaintenanceAction, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
 pub use assignor::Assignor;

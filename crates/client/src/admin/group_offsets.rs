@@ -10,7 +10,7 @@ use raftsman_protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 
 use super::{ByPartition, CoordinatorKey, at, by_topic};
 use crate::connection::check;
@@ -39,8 +39,26 @@ impl Client {
         &self,
         group_id: &str,
     ) -> Result<BTreeMap<TopicPartition, CommittedOffset>, ClientError> {
-        let request =
-            OffsetFetchRequest { group_id: Str::copy_from(group_id), topics: None, ..OffsetFetchRequest::default() };
+        let all = self.offsets_with_metadata(group_id, false).await?.into_iter();
+        Ok(all.map(|(at, (offset, _))| (at, offset)).filter(|(_, it)| it.offset >= 0).collect_map())
+    }
+
+    /// Like [`Client::committed_offsets`], with each offset's metadata, and including negative offsets. With
+    /// `require_stable`, it waits for the transactions that commit offsets.
+    ///
+    /// # Errors
+    /// The broker rejected the request, or no server responded.
+    pub async fn offsets_with_metadata(
+        &self,
+        group_id: &str,
+        require_stable: bool,
+    ) -> Result<BTreeMap<TopicPartition, (CommittedOffset, String)>, ClientError> {
+        let request = OffsetFetchRequest {
+            group_id: Str::copy_from(group_id),
+            topics: None,
+            require_stable,
+            ..OffsetFetchRequest::default()
+        };
         let what = || format!("committed offsets of group {group_id}");
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
@@ -55,9 +73,8 @@ impl Client {
                         offset: partition.committed_offset,
                         leader_epoch: (epoch >= 0).then_some(epoch),
                     };
-                    if offset.offset >= 0 {
-                        committed.insert(at(&topic.name, partition.partition_index), offset);
-                    }
+                    let metadata = partition.metadata.as_deref().unwrap_or_default().to_owned();
+                    committed.insert(at(&topic.name, partition.partition_index), (offset, metadata));
                 }
             }
             Ok(committed)

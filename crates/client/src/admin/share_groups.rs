@@ -12,7 +12,7 @@ use raftsman_protocol::messages::delete_share_group_offsets::{
 };
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-    DescribeShareGroupOffsetsResponsePartition, DescribedWaiting,
+    DescribeShareGroupOffsetsResponsePartition, DescribedJobs, DescribedWaiting,
 };
 use raftsman_protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use raftsman_types::{CollectMap, TopicPartition};
@@ -40,6 +40,27 @@ pub struct ShareOffset {
     pub may_wait: bool,
     /// `None` if unknown. The partition leader knows the waiting records once a member has fetched from it.
     pub waiting: Option<WaitingRecords>,
+    /// `None` unless the partition leader has counted them. Kafka and Raftsman before 0.5 do not.
+    pub jobs: Option<Jobs>,
+}
+
+/// The records of a partition by their state in a share group.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Jobs {
+    pub unfinished: i64,
+    /// Rises whenever a record is finished.
+    pub finished: i64,
+    pub running: i64,
+    pub retrying: i64,
+    /// Records that wait for an earlier record of their key.
+    pub behind_key: i64,
+    /// `None`, like `ready`, until the leader has read the due times of all records.
+    pub scheduled: Option<i64>,
+    pub ready: Option<i64>,
+    /// How long the oldest due record has been due. Zero if none is due, and `None` if that is unknown.
+    pub oldest_due_ms: Option<i64>,
+    /// The unfinished offsets that were deleted from the log since the last offset reset.
+    pub removed: i64,
 }
 
 /// The records of a partition whose delivery to a share group is deferred.
@@ -100,9 +121,11 @@ impl Client {
             leader_epoch: (found.start_offset >= 0).then_some(found.leader_epoch),
             may_wait: found.may_wait,
             waiting: waiting_records(&found.waiting),
+            jobs: jobs(&found.jobs),
         };
+        let request = DescribeShareGroupOffsetsRequest { includes_jobs: true, ..Default::default() };
         Ok(self
-            .share_partitions(group_id, false)
+            .describe_share_offsets(group_id, request)
             .await?
             .into_iter()
             .map(|(at, found)| (at, offset(found)))
@@ -118,8 +141,17 @@ impl Client {
         group_id: &str,
         includes_finished: bool,
     ) -> Result<BTreeMap<TopicPartition, DescribeShareGroupOffsetsResponsePartition>, ClientError> {
+        let request = DescribeShareGroupOffsetsRequest { includes_finished, ..Default::default() };
+        self.describe_share_offsets(group_id, request).await
+    }
+
+    async fn describe_share_offsets(
+        &self,
+        group_id: &str,
+        request: DescribeShareGroupOffsetsRequest,
+    ) -> Result<BTreeMap<TopicPartition, DescribeShareGroupOffsetsResponsePartition>, ClientError> {
         let group = DescribeShareGroupOffsetsRequestGroup { group_id: Str::copy_from(group_id), topics: None };
-        let request = DescribeShareGroupOffsetsRequest { groups: vec![group], includes_finished, ..Default::default() };
+        let request = DescribeShareGroupOffsetsRequest { groups: vec![group], ..request };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
@@ -160,7 +192,22 @@ impl Client {
         &self,
         group_id: &str,
         offsets: &BTreeMap<TopicPartition, i64>,
+        finished: BTreeMap<TopicPartition, Vec<FinishedRange>>,
+    ) -> Result<(), ClientError> {
+        self.write_share_offsets(group_id, offsets, finished, false).await
+    }
+
+    /// Like [`Client::restore_share_offsets`]. With `only_advances`, finished records stay finished. Kafka and Raftsman
+    /// before 0.5 ignore that.
+    ///
+    /// # Errors
+    /// As [`Client::alter_share_offsets`].
+    pub async fn write_share_offsets(
+        &self,
+        group_id: &str,
+        offsets: &BTreeMap<TopicPartition, i64>,
         mut finished: BTreeMap<TopicPartition, Vec<FinishedRange>>,
+        only_advances: bool,
     ) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
         for (at, offset) in offsets {
@@ -176,7 +223,7 @@ impl Client {
             partitions,
         };
         let topics = topics.into_iter().map(topic).collect();
-        let request = AlterShareGroupOffsetsRequest { group_id: Str::copy_from(group_id), topics };
+        let request = AlterShareGroupOffsetsRequest { group_id: Str::copy_from(group_id), topics, only_advances };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, ALTER_OFFSETS_VERSION).await?;
@@ -222,6 +269,20 @@ impl Client {
 
 fn known(number: i64) -> Option<i64> {
     (number >= 0).then_some(number)
+}
+
+fn jobs(described: &DescribedJobs) -> Option<Jobs> {
+    Some(Jobs {
+        unfinished: known(described.unfinished)?,
+        finished: described.finished,
+        running: described.running,
+        retrying: described.retrying,
+        behind_key: described.behind_key,
+        scheduled: known(described.scheduled),
+        ready: known(described.ready),
+        oldest_due_ms: known(described.oldest_due_ms),
+        removed: described.removed,
+    })
 }
 
 fn waiting_records(described: &DescribedWaiting) -> Option<WaitingRecords> {

@@ -36,6 +36,7 @@ impl Session {
         &mut self,
         group: &GroupMetadata,
         offsets: &BTreeMap<TopicPartition, i64>,
+        metadata: &str,
     ) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
         let group_id = Str::copy_from(&group.group_id);
@@ -57,7 +58,7 @@ impl Session {
             generation_id: group.generation_id,
             member_id: Str::copy_from(&group.member_id),
             group_instance_id: group.instance_id.as_deref().map(Str::copy_from),
-            topics: topics(offsets),
+            topics: topics(offsets, metadata),
         };
         let version = if has_epochs { COMMIT_VERSION } else { COMMIT_PLAIN_VERSION };
         let of = Coordinated::Group(group.group_id.clone());
@@ -66,13 +67,13 @@ impl Session {
     }
 }
 
-fn topics(offsets: &BTreeMap<TopicPartition, i64>) -> Vec<TxnOffsetCommitRequestTopic> {
+fn topics(offsets: &BTreeMap<TopicPartition, i64>, metadata: &str) -> Vec<TxnOffsetCommitRequestTopic> {
     let mut topics: BTreeMap<&Arc<str>, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
     for (at, offset) in offsets {
         topics.entry(&at.topic).or_default().push(TxnOffsetCommitRequestPartition {
             partition_index: at.partition,
             committed_offset: *offset,
-            committed_metadata: Some(Str::default()),
+            committed_metadata: Some(Str::copy_from(metadata)),
             ..TxnOffsetCommitRequestPartition::default()
         });
     }

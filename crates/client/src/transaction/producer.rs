@@ -115,11 +115,24 @@ impl Transaction<'_> {
         group: &GroupMetadata,
         offsets: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), ClientError> {
+        self.send_offsets_with_metadata(group, offsets, "").await
+    }
+
+    /// Like [`send_offsets`](Self::send_offsets), and stores `metadata` with each offset.
+    ///
+    /// # Errors
+    /// As for [`send_offsets`](Self::send_offsets).
+    pub async fn send_offsets_with_metadata(
+        &mut self,
+        group: &GroupMetadata,
+        offsets: &BTreeMap<TopicPartition, i64>,
+        metadata: &str,
+    ) -> Result<(), ClientError> {
         if offsets.is_empty() {
             return Ok(());
         }
         self.start();
-        self.of.session.commit_offsets(group, offsets).await
+        self.of.session.commit_offsets(group, offsets, metadata).await
     }
 
     fn start(&mut self) {
