@@ -4,4 +4,6 @@ mod copies;
 mod dead_letters;
 mod delays;
 mod failover;
+mod operating;
+mod redrive;
 pub mod rig;

@@ -1,7 +1,8 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
+use serde_json::{Value, json};
 
 use crate::links::rig::{SETTINGS, Side};
 
@@ -52,4 +53,27 @@ pub fn submit(side: &Side, jobs: impl IntoIterator<Item = ProducerRecord>) {
         Ok(())
     });
     submitted.expect("the jobs are stored");
+}
+
+/// Waits until `queues describe` has these members for the queue `jobs`.
+#[track_caller]
+pub fn wait_for_numbers(side: &Side, expected: Value) {
+    wait_until(&format!("the queue to have {expected}"), WAIT_TIMEOUT, || {
+        let Ok(printed) = side.try_run("queues describe jobs --json") else { return false };
+        let described: Value = serde_json::from_str(&printed).expect("the command prints JSON");
+        expected.as_object().expect("members are expected").iter().all(|(name, value)| described[name] == *value)
+    });
+}
+
+/// Runs a worker of the queue `jobs`, and returns the values that it got.
+pub fn work(side: &Side, count: usize, flags: &str) -> String {
+    side.run(&format!("kafka-console-share-consumer --topic jobs --group jobs --max-messages {count} {flags}"))
+}
+
+/// Fails the jobs 0 to `count`, exclusive, in the empty queue `jobs`.
+pub fn fail_jobs(side: &Side, count: usize) {
+    let numbered = |n: usize| ProducerRecord { value: Some(n.to_string().into()), ..job(0) };
+    submit(side, (0..count).map(numbered));
+    work(side, count, "--reject");
+    wait_for_numbers(side, json!({ "unfinished": 0, "dead_letters": count }));
 }

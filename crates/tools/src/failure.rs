@@ -1,5 +1,6 @@
 use raftsman_client::{ClientError, PlanError};
 use raftsman_config::ConfigError;
+use raftsman_queues::QueueError;
 use raftsman_settings::TopicConfig;
 use raftsman_settings::syntax::similar;
 
@@ -39,6 +40,15 @@ impl From<PlanError> for Failure {
         match error {
             PlanError::Client(error) => error.into(),
             PlanError::NothingToShift(_) => Failure::Usage(error.to_string()),
+        }
+    }
+}
+
+impl From<QueueError> for Failure {
+    fn from(error: QueueError) -> Failure {
+        match error {
+            QueueError::Client(error) => error.into(),
+            QueueError::Message(message) => Failure::Message(message),
         }
     }
 }

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::execute::{Batch, batches};
 use super::lockout;
 use super::plan::{Change, Plan, plan};
+use super::queues::complete_queues;
 use super::read::{Reader, choose_broker};
 use super::report::{Report, Status};
 use super::risk::Flag;
@@ -118,7 +119,14 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
             source.check_for_pruning()?;
         }
         let target = arguments.cluster.resolve()?;
-        block_on(async { apply(&choose_broker(&target.admin().await?).await?, &source, arguments, &mut report).await })
+        block_on(async {
+            let client = target.admin().await?;
+            let summary = apply(&choose_broker(&client).await?, &source, arguments, &mut report).await?;
+            if !arguments.dry_run {
+                complete_queues(&client, &source.spec, &mut report).await;
+            }
+            Ok(summary)
+        })
     });
     report.finish(&outcome);
     outcome.map(|_| if report.status == Status::Planned { ExitCode::from(DRIFT_EXIT_CODE) } else { ExitCode::SUCCESS })

@@ -12,6 +12,7 @@ mod filter;
 mod lockout;
 mod parse;
 mod plan;
+mod queues;
 mod read;
 mod render;
 mod report;

@@ -14,6 +14,7 @@ use crate::addressing::ClusterArguments;
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
 use crate::kafka::block_on;
+use crate::output::complain;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
@@ -67,7 +68,11 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
             Action::Reset(arguments) => reset(client, arguments, servers, *format).await?,
             Action::Delete { groups, yes } => {
                 for name in groups {
-                    check_inactive(&existing(client, name).await?)?;
+                    let group = existing(client, name).await?;
+                    check_inactive(&group)?;
+                    if let Some(queue) = group.redriven_queue() {
+                        complain!("WARN {name} records the redriven jobs of {queue}; a later redrive may repeat them");
+                    }
                 }
                 confirm(*yes, &format!("Delete {} with all offsets from {servers}", groups.join(", ")))?;
                 for name in groups {

@@ -1,17 +1,21 @@
 //! `raftsman queues create`. The group's offsets are written last, so an interrupted creation can be repeated.
 
+use std::collections::BTreeMap;
+
 use clap::Args;
-use raftsman_client::{Client, ConfigChange, NewTopic, ResourceKind};
+use raftsman_client::{Client, ClientError, ConfigChange, NewTopic, ResourceKind};
+use raftsman_queues::{Queue, existing_topic, resource};
 use raftsman_settings::{group, node, topic};
 use raftsman_types::{CollectMap, ErrorCode};
 
-use super::queue::{Queue, default_dead_letter_topic, existing_topic, resource};
+use super::lookup::{default_dead_letter_topic, load};
+use super::topic_changes::{TopicChanges, job_settings};
 use crate::dialog::Format;
 use crate::failure::Failure;
 use crate::kafka::key_value;
 use crate::output::complain;
 use crate::short::position::duration_ms;
-use crate::short::{LogRanges, find_partitions, group_lookup};
+use crate::short::{LogRanges, find_partitions};
 
 const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
 /// Space for the headers that describe the failure.
@@ -88,16 +92,10 @@ impl Create {
         settings.map(change).into()
     }
 
-    fn job_topic(&self, exists: bool) -> NewTopic {
-        let timestamp_type = self.delay.map(|_| "LogAppendTime").or(self.max_delay.map(|_| "CreateTime"));
-        let settings = [
-            (topic::CLEANUP_POLICY.name(), (!exists).then(|| "delete".to_owned())),
-            (topic::DELIVERY_DELAY_MS.name(), timestamp_type.map(|_| self.delay.unwrap_or(0).to_string())),
-            (topic::MESSAGE_TIMESTAMP_TYPE.name(), timestamp_type.map(str::to_owned)),
-            (topic::MESSAGE_TIMESTAMP_AFTER_MAX_MS.name(), self.max_delay.map(|ms| ms.to_string())),
-        ];
-        let mut topic = self.topic(self.queue.clone(), &settings);
-        topic.configs.extend(self.config.iter().cloned());
+    fn job_topic(&self, exists: bool, settings: BTreeMap<String, String>) -> NewTopic {
+        let policy = (topic::CLEANUP_POLICY.name(), (!exists).then(|| "delete".to_owned()));
+        let mut topic = self.topic(self.queue.clone(), &[policy]);
+        topic.configs.extend(settings);
         NewTopic { partitions: self.partitions, ..topic }
     }
 
@@ -120,15 +118,16 @@ impl Create {
 
 pub async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(), Failure> {
     let name = &arguments.queue;
-    if arguments.config.iter().any(|(key, value)| key == topic::CLEANUP_POLICY.name() && value.contains("compact")) {
-        return Err(Failure::Usage("a queue cannot be compacted, which would remove jobs".to_owned()));
-    }
-    let queue = Queue::of(client, name, group_lookup::find(client, name).await?).await?;
-    if queue.exists() && !queue.topics().is_empty() {
+    let settings = job_settings(arguments.delay, arguments.max_delay, &arguments.config)?;
+    let queue = load(client, name).await?;
+    let has_letters = existing_topic(client, &arguments.dead_letter_name()).await.map(|topic| topic.is_some());
+    let is_copy = queue.lacks_offsets && arguments.if_not_exists && matches!(has_letters, Ok(true));
+    if is_copy || queue.exists() && !queue.topics().is_empty() && !queue.lacks_offsets {
         if !arguments.if_not_exists {
-            let remedy = format!("`raftsman kafka-configs --alter --group {name}` changes its settings");
+            let remedy = format!("`raftsman queues alter {name}` changes its settings");
             return Err(Failure::Message(format!("queue {name} already exists; {remedy}")));
         }
+        queue.complete(client).await?;
         format.done("Kept", "queue", name);
         return Ok(());
     }
@@ -136,26 +135,50 @@ pub async fn create(client: &Client, arguments: &Create, format: Format) -> Resu
         return Err(Failure::Message(format!("the share group {name} already reads {other}; choose another name")));
     }
     check_dead_letter_name(client, arguments).await?;
-    let has_jobs = check_job_topic(client, arguments).await?;
-    let has_letters = existing_topic(client, &arguments.dead_letter_name()).await?.is_some();
-    let topics = [(arguments.job_topic(has_jobs), has_jobs), (arguments.dead_letters(has_letters), has_letters)];
+    let has_jobs = check_job_topic(client, arguments, &queue).await?;
+    let has_letters = has_letters?;
+    let topics =
+        [(arguments.job_topic(has_jobs, settings), has_jobs), (arguments.dead_letters(has_letters), has_letters)];
     for (topic, _) in topics.iter().filter(|(_, exists)| !exists) {
         client.create_topic(topic, true).await?;
     }
-    let configured = client.alter_configs(&resource(ResourceKind::Group, name), &arguments.group_settings()).await;
+    // The topics of an interrupted creation are the queue's own.
+    let kept = topics.iter().filter(|(_, exists)| *exists && !queue.exists()).map(|(topic, _)| topic.name.as_str());
+    let configured = configure_group(client, arguments, Vec::from_iter(kept).join(",")).await;
     configured.map_err(|error| name_flag(error.into()))?;
     let completed = complete(client, &queue, &topics).await;
     completed.map_err(|why| Failure::Message(format!("{why}. Queue {name} is incomplete; repeat the command")))?;
     format.done("Created", "queue", name);
     complain!("Workers are share consumers of the topic {name} with group.id={name}; see `raftsman queues --help`.");
-    if arguments.job_timeout > MAX_POLL_INTERVAL_MS {
-        complain!("Set their max.poll.interval.ms and connections.max.idle.ms above {}.", arguments.job_timeout);
-    }
+    advise_on_timeout(arguments.job_timeout);
     Ok(())
 }
 
+pub fn advise_on_timeout(job_timeout_ms: i64) {
+    if job_timeout_ms > MAX_POLL_INTERVAL_MS {
+        complain!("Set the workers' max.poll.interval.ms and connections.max.idle.ms above {job_timeout_ms}.");
+    }
+}
+
+async fn configure_group(client: &Client, arguments: &Create, kept_topics: String) -> Result<(), ClientError> {
+    let group = resource(ResourceKind::Group, &arguments.queue);
+    let key = group::SHARE_QUEUE_KEPT_TOPICS.name();
+    let mut settings = arguments.group_settings();
+    settings.extend((!kept_topics.is_empty()).then(|| ConfigChange::Set(key.to_owned(), kept_topics.clone())));
+    match client.alter_configs(&group, &settings).await {
+        // Releases before 0.5 do not know the setting.
+        Err(error) if error.to_string().contains(key) => {
+            complain!(
+                "WARN this cluster cannot note that {kept_topics} existed before; delete the queue with --keep-topics"
+            );
+            client.alter_configs(&group, &arguments.group_settings()).await
+        }
+        configured => configured,
+    }
+}
+
 /// Brokers name the setting that they reject, which the user has not typed.
-fn name_flag(failure: Failure) -> Failure {
+pub fn name_flag(failure: Failure) -> Failure {
     let flags = [
         (group::SHARE_DELIVERY_COUNT_LIMIT.name(), "--attempts"),
         (group::SHARE_RECORD_LOCK_DURATION_MS.name(), "--job-timeout"),
@@ -191,7 +214,7 @@ async fn check_dead_letter_name(client: &Client, arguments: &Create) -> Result<(
 }
 
 /// Returns whether the topic exists, for example because a client has created it automatically.
-async fn check_job_topic(client: &Client, arguments: &Create) -> Result<bool, Failure> {
+async fn check_job_topic(client: &Client, arguments: &Create, queue: &Queue) -> Result<bool, Failure> {
     let name = &arguments.queue;
     let Some(found) = existing_topic(client, name).await? else { return Ok(false) };
     let reject = |why: String| Err(Failure::Message(format!("topic {name} already exists, and {why}")));
@@ -208,7 +231,7 @@ async fn check_job_topic(client: &Client, arguments: &Create) -> Result<bool, Fa
     }
     let ranges = LogRanges::ask(client, find_partitions(client, name, &[]).await?).await?;
     ranges.check_complete()?;
-    if ranges.ends.values().any(|end| *end > 0) && !arguments.use_existing_topic {
+    if ranges.ends.values().any(|end| *end > 0) && !arguments.use_existing_topic && !queue.lacks_offsets {
         return reject("is in use; --use-existing-topic makes all its records jobs".to_owned());
     }
     Ok(true)
@@ -218,8 +241,7 @@ async fn check_job_topic(client: &Client, arguments: &Create) -> Result<bool, Fa
 async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]) -> Result<(), Failure> {
     for (topic, exists) in topics {
         if *exists {
-            let changes = topic.configs.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
-            client.alter_configs(&resource(ResourceKind::Topic, &topic.name), &Vec::from_iter(changes)).await?;
+            TopicChanges::plan(client, &topic.name, &topic.configs).await?.apply(client).await?;
         } else {
             client.create_topic(topic, false).await?;
         }
@@ -227,14 +249,7 @@ async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]
     let [jobs, letters] = topics.each_ref().map(|(topic, _)| topic.name.as_str());
     let mut ranges = LogRanges::ask(client, find_partitions(client, jobs, &[]).await?).await?;
     ranges.check_complete()?;
-    let setting = topic::MAX_MESSAGE_BYTES.name();
-    let limits = client.topic_config(&[jobs, letters], setting).await?;
-    let limit = |topic: &str| limits.get(topic)?.parse::<i32>().ok();
-    let needed = limit(jobs).map(|bytes| bytes.saturating_add(DEAD_LETTER_HEADER_BYTES));
-    if let Some(bytes) = needed.filter(|_| needed > limit(letters)) {
-        let change = ConfigChange::Set(setting.to_owned(), bytes.to_string());
-        client.alter_configs(&resource(ResourceKind::Topic, letters), &[change]).await?;
-    }
+    fit_dead_letters(client, jobs, letters).await?;
     // The offsets make the backlog known before the first worker. Running workers set them automatically.
     if let Some(group) = &queue.group {
         if ranges.starts.iter().any(|(at, start)| group.committed.get(at).is_some_and(|it| it.offset > *start)) {
@@ -247,6 +262,19 @@ async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]
     }
     if !ranges.starts.is_empty() {
         client.alter_share_offsets(&queue.name, &ranges.starts).await?;
+    }
+    Ok(())
+}
+
+/// Lets the dead-letter topic accept the largest job.
+pub async fn fit_dead_letters(client: &Client, jobs: &str, letters: &str) -> Result<(), Failure> {
+    let setting = topic::MAX_MESSAGE_BYTES.name();
+    let limits = client.topic_config(&[jobs, letters], setting).await?;
+    let limit = |topic: &str| limits.get(topic)?.parse::<i32>().ok();
+    let needed = limit(jobs).map(|bytes| bytes.saturating_add(DEAD_LETTER_HEADER_BYTES));
+    if let Some(bytes) = needed.filter(|_| needed > limit(letters)) {
+        let change = ConfigChange::Set(setting.to_owned(), bytes.to_string());
+        client.alter_configs(&resource(ResourceKind::Topic, letters), &[change]).await?;
     }
     Ok(())
 }

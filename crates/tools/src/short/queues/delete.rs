@@ -1,25 +1,23 @@
 //! `raftsman queues delete`. The settings are removed last, so an interrupted deletion can be repeated.
 
-use std::collections::BTreeMap;
-
 use clap::Args;
-use raftsman_client::any_group::{self, Kind};
+use raftsman_client::any_group::Kind;
 use raftsman_client::{Client, ConfigChange, ConfigSource, ResourceKind};
+use raftsman_queues::{Queue, Status, existing_topic, resource, value};
+use raftsman_settings::{group, topic};
 use raftsman_types::ErrorCode;
 
-use super::queue::{Queue, default_dead_letter_topic, existing_topic, resource};
-use super::report::summary;
+use super::lookup::{default_dead_letter_topic, find, other_users};
 use crate::dialog::{Format, confirm, printable};
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::short::group_lookup::{self, check_inactive};
-use crate::short::group_report::check_all_listed;
 
 #[derive(Debug, Args)]
 pub struct Delete {
     queue: String,
-    /// Delete only the share group and its settings. Topics that other groups use are kept anyway, if you may
-    /// describe those groups.
+    /// Delete only the share group and its settings. Topics that existed before the queue are kept anyway, and so are
+    /// those that other groups use, if you may describe these groups.
     #[arg(long)]
     keep_topics: bool,
     /// Do not ask for confirmation.
@@ -29,10 +27,10 @@ pub struct Delete {
 
 pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.queue;
-    let queue = Queue::find(client, name).await?;
+    let queue = find(client, name).await?;
     queue.group.iter().try_for_each(check_inactive)?;
     let topics = if arguments.keep_topics { Vec::new() } else { own_topics(client, &queue).await? };
-    let counts = summary(client, &queue, &mut Vec::new()).await;
+    let counts = Status::of(client, &queue).await.json;
     let [jobs, letters] = ["unfinished", "dead_letters"]
         .map(|name| counts[name].as_i64().map_or("unknown".to_owned(), |it| it.to_string()));
     let parts = String::from_iter(topics.iter().map(|topic| format!(" and topic {topic}")));
@@ -51,6 +49,12 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
     // While the dead letters exist, a new queue of this name must not redrive them again.
     if topics.iter().any(|topic| Some(&**topic) == queue.dead_letter_topic()) {
         delete_group(client, &queue.redrive_group()).await?;
+        match client.delete_group(&queue.journal_group()).await {
+            // The journal's entries were deleted with the topic.
+            Err(error)
+                if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::GroupAuthorizationFailed)) => {}
+            deleted => deleted?,
+        }
     }
     let own = queue.settings.iter().filter(|entry| entry.source == ConfigSource::GROUP);
     let changes = Vec::from_iter(own.map(|entry| ConfigChange::Delete(entry.name.clone())));
@@ -84,10 +88,13 @@ async fn own_topics(client: &Client, queue: &Queue) -> Result<Vec<String>, Failu
         }
         let why = match users.get(topic) {
             Some(group) => format!("group {} uses it", printable(group)),
-            None if !used.contains(topic) => "the queue has no offsets in it".to_owned(),
+            None if !used.contains(topic) || queue.lacks_offsets && topic == queue.name => {
+                "the queue has no offsets in it".to_owned()
+            }
             None if topic != queue.name && topic != default_dead_letter_topic(&queue.name) => {
                 "it is not named after the queue".to_owned()
             }
+            None if existed_before(client, queue, topic).await? => "it may have existed before the queue".to_owned(),
             None => {
                 own.push(topic.to_owned());
                 continue;
@@ -99,23 +106,17 @@ async fn own_topics(client: &Client, queue: &Queue) -> Result<Vec<String>, Failu
     Ok(own)
 }
 
-/// For each topic, another group that reads it or sends its dead letters to it.
-async fn other_users(client: &Client, queue: &Queue) -> Result<BTreeMap<String, String>, Failure> {
-    check_all_listed(client).await?;
-    let mut listed = client.list_groups(&[], &[]).await?;
-    listed.retain(|group| group.group_id != queue.name && group.group_id != queue.redrive_group());
-    let groups = any_group::ask_all(client, &listed).await;
-    if groups.len() < listed.len() {
-        return Err(Failure::Message("a group cannot be described".to_owned()));
+/// `queues create` notes the existing topics that it uses. Release 0.4.0 did not, but it set `cleanup.policy` only on
+/// the topics that it created.
+async fn existed_before(client: &Client, queue: &Queue, name: &str) -> Result<bool, Failure> {
+    let kept = value(&queue.settings, group::SHARE_QUEUE_KEPT_TOPICS.name()).unwrap_or_default();
+    if kept.split(',').any(|kept| kept.trim() == name) {
+        return Ok(true);
     }
-    let mut users = BTreeMap::new();
-    for group in groups {
-        let name = &group.described.group_id;
-        users.extend(group.partitions().into_iter().map(|at| (at.topic.to_string(), name.clone())));
-        if group.kind == Kind::Share {
-            let other = Queue::of(client, name, None).await?;
-            users.extend(other.dead_letter_topic().map(|topic| (topic.to_owned(), name.clone())));
+    match client.describe_configs(&resource(ResourceKind::Topic, name)).await {
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(true),
+        settings => {
+            Ok(!settings?.iter().any(|it| it.name == topic::CLEANUP_POLICY.name() && it.source == ConfigSource::TOPIC))
         }
     }
-    Ok(users)
 }

@@ -1,10 +1,14 @@
-//! `raftsman queues`. A queue is a share group with its settings and topics, and has no other state.
+//! `raftsman queues`. A queue is a share group with its settings and topics. The crate `queues` has what the
+//! console shares.
 
+mod alter;
 mod create;
 mod delete;
-mod queue;
+mod lookup;
+mod purge;
 mod redrive;
 mod report;
+mod topic_changes;
 
 use std::process::ExitCode;
 
@@ -33,7 +37,9 @@ Examples:
   echo reminder | raftsman produce emails --delay 2h
   raftsman queues describe emails
   raftsman consume dlq.emails
-  raftsman queues redrive emails"
+  raftsman queues redrive emails
+  raftsman queues alter emails --attempts 5
+  raftsman queues purge emails --dead-letters"
 )]
 pub struct Arguments {
     #[command(subcommand)]
@@ -55,6 +61,10 @@ enum Action {
     Describe { queue: String },
     /// Add the jobs that have failed since the last redrive to the queue again.
     Redrive(redrive::Redrive),
+    /// Change a queue's settings, while its workers run.
+    Alter(alter::Alter),
+    /// Discard a queue's unfinished jobs or its dead letters. The topics keep their records.
+    Purge(purge::Purge),
     /// Delete a queue with its jobs and dead letters.
     Delete(delete::Delete),
 }
@@ -68,7 +78,9 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
             Action::Create(arguments) => create::create(client, arguments, *format).await?,
             Action::List => report::list(client, *format).await?,
             Action::Describe { queue } => report::describe(client, queue, *format).await?,
-            Action::Redrive(arguments) => redrive::redrive(client, arguments, *format).await?,
+            Action::Redrive(arguments) => return redrive::redrive(client, arguments, *format).await,
+            Action::Alter(arguments) => alter::alter(client, arguments, *format).await?,
+            Action::Purge(arguments) => purge::purge(client, arguments, servers, *format).await?,
             Action::Delete(arguments) => delete::delete(client, arguments, servers, *format).await?,
         }
         Ok(ExitCode::SUCCESS)

@@ -1,0 +1,152 @@
+//! Which of a queue's dead letters are *handled*: redriven, skipped or purged.
+//!
+//! The *record* is the state of the share group `QUEUE.redrive`. It lacks at most the last batch of a redrive, which
+//! is in the `journal`.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use futures::future::BoxFuture;
+use raftsman_client::{Client, ClientError};
+use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+
+use crate::journal::Entry;
+use crate::offset_set::OffsetSet;
+use crate::{Queue, QueueError, log_ranges};
+
+/// Offsets in the partitions of a dead-letter topic.
+pub type Selection = BTreeMap<i32, Range<i64>>;
+
+#[derive(Debug)]
+pub struct DeadLetters {
+    group: String,
+    pub(crate) partitions: BTreeMap<TopicPartition, Partition>,
+    pub(crate) may_read_journal: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Partition {
+    end: i64,
+    /// Includes the offsets below the log start.
+    pub handled: OffsetSet,
+    /// Whether the journal has a batch.
+    pub is_journaled: bool,
+    /// Whether the record has offsets that the log has lost, and that later dead letters will get.
+    is_ahead: bool,
+}
+
+impl DeadLetters {
+    pub fn load<'a>(client: &'a Client, queue: &'a Queue) -> BoxFuture<'a, Result<DeadLetters, QueueError>> {
+        Box::pin(DeadLetters::read(client, queue, false))
+    }
+
+    /// Reads the journal, the record and the log in this order, so that a running redrive hides nothing.
+    pub(crate) async fn read(client: &Client, queue: &Queue, require_stable: bool) -> Result<DeadLetters, QueueError> {
+        let missing = || QueueError::Message(format!("queue {} has no dead-letter topic", queue.name));
+        let topic = queue.dead_letter_topic().ok_or_else(missing)?;
+        let group = queue.redrive_group();
+        let journal = client.offsets_with_metadata(&queue.journal_group(), require_stable).await;
+        let journal = unless(ErrorCode::GroupAuthorizationFailed, journal)?;
+        let mut record = read_record(client, &group).await?;
+        let is_deleted = record.is_empty()
+            && journal.as_ref().is_some_and(|entries| !entries.is_empty())
+            && unless(ErrorCode::GroupIdNotFound, client.describe_share_group(&group).await)?.is_none();
+        let mut partitions = BTreeMap::new();
+        for (at, log) in log_ranges(client, topic).await? {
+            let entry = journal.as_ref().and_then(|entries| Entry::decode(&entries.get(&at)?.1)).unwrap_or_default();
+            let is_journaled = !entry.batch.is_empty();
+            let mut handled = record.remove(&at).unwrap_or_default();
+            for range in entry.copy.into_iter().filter(|_| is_deleted).chain([entry.batch, 0..log.start]) {
+                handled.insert(range);
+            }
+            let is_ahead = handled.truncate(log.end);
+            partitions.insert(at, Partition { end: log.end, handled, is_journaled, is_ahead });
+        }
+        Ok(DeadLetters { group, partitions, may_read_journal: journal.is_some() })
+    }
+
+    /// Selects the dead letters that exist now.
+    pub fn all(&self) -> Selection {
+        self.partitions.iter().map(|(at, partition)| (at.partition, 0..partition.end)).collect_map()
+    }
+
+    /// The dead letters that are not handled, in order.
+    pub fn pending(&self, selection: Option<&Selection>) -> Vec<(TopicPartition, Range<i64>)> {
+        let mut pending = Vec::new();
+        for (at, partition) in &self.partitions {
+            let wanted = selection.map_or(0..i64::MAX, |all| all.get(&at.partition).cloned().unwrap_or_default());
+            let gaps = partition.handled.gaps(wanted.start.max(0)..wanted.end.min(partition.end));
+            pending.extend(gaps.map(|offsets| (at.clone(), offsets)));
+        }
+        pending
+    }
+
+    pub fn count(&self, selection: Option<&Selection>) -> i64 {
+        self.pending(selection).iter().map(|(_, offsets)| offsets.end - offsets.start).sum()
+    }
+
+    /// Records dead letters as handled without redriving them.
+    pub async fn purge(&mut self, client: &Client, selection: Option<&Selection>) -> Result<(), ClientError> {
+        for (at, offsets) in self.pending(selection) {
+            self.partition(&at).handled.insert(offsets);
+        }
+        self.store_all(client).await
+    }
+
+    pub(crate) fn partition(&mut self, at: &TopicPartition) -> &mut Partition {
+        self.partitions.entry(at.clone()).or_default()
+    }
+
+    /// Whether somebody else has added to the record.
+    pub(crate) async fn is_outdated(&self, client: &Client) -> Result<bool, ClientError> {
+        Ok(read_record(client, &self.group).await?.iter().any(|(at, stored)| {
+            let lacks =
+                |own: &Partition| stored.ranges().iter().any(|it| own.handled.gaps(it.clone()).next().is_some());
+            self.partitions.get(at).is_some_and(lacks)
+        }))
+    }
+
+    pub(crate) async fn store_all(&mut self, client: &Client) -> Result<(), ClientError> {
+        for at in Vec::from_iter(self.partitions.keys().cloned()) {
+            self.store(client, &at).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends all of the partition's ranges, because brokers before 0.5 replace the record instead of adding to it.
+    pub(crate) async fn store(&mut self, client: &Client, at: &TopicPartition) -> Result<(), ClientError> {
+        let partition = self.partitions.entry(at.clone()).or_default();
+        let (start, later) = match partition.handled.ranges() {
+            [Range { start: 0, end }, later @ ..] => (*end, later),
+            all => (0, all),
+        };
+        let finished =
+            Vec::from_iter(later.iter().map(|it| FinishedRange { first_offset: it.start, last_offset: it.end - 1 }));
+        let starts = [(at.clone(), start)].into();
+        client.write_share_offsets(&self.group, &starts, [(at.clone(), finished)].into(), !partition.is_ahead).await?;
+        partition.is_ahead = false;
+        Ok(())
+    }
+}
+
+async fn read_record(client: &Client, group: &str) -> Result<BTreeMap<TopicPartition, OffsetSet>, ClientError> {
+    let partitions = unless(ErrorCode::GroupIdNotFound, client.share_partitions(group, true).await)?;
+    let mut record = BTreeMap::<_, OffsetSet>::new();
+    for (at, stored) in partitions.unwrap_or_default() {
+        let handled = record.entry(at).or_default();
+        handled.insert(0..stored.start_offset);
+        for [start, end] in stored.finished_bounds.unwrap_or_default().as_chunks().0 {
+            handled.insert(*start..*end);
+        }
+    }
+    Ok(record)
+}
+
+/// Turns one error into `None`.
+fn unless<T>(code: ErrorCode, result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match result {
+        Err(error) if error.code() == Some(code) => Ok(None),
+        result => result.map(Some),
+    }
+}

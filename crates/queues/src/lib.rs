@@ -1,0 +1,26 @@
+//! Operates job queues as a client, for `raftsman queues` and for the console.
+//!
+//! Reading order: `queue` finds a queue's parts, and `status` counts its jobs. `dead_letters` has the record of what
+//! was redriven, which `redrive` extends.
+
+mod dead_letters;
+mod journal;
+mod offset_set;
+mod queue;
+mod redrive;
+mod status;
+
+use raftsman_client::ClientError;
+
+pub use dead_letters::{DeadLetters, Selection};
+pub use queue::{Queue, existing_topic, log_ranges, resource, value};
+pub use redrive::{Redrive, RedriveOptions, Tally};
+pub use status::{Status, list};
+
+#[derive(Debug, thiserror::Error)]
+pub enum QueueError {
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    #[error("{0}")]
+    Message(String),
+}

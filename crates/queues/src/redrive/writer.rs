@@ -1,0 +1,98 @@
+//! Writes batches of jobs, with or without transactions.
+
+use std::time::Duration;
+
+use raftsman_client::{
+    Acked, Client, ClientError, GroupMetadata, Producer, ProducerOptions, ProducerRecord, TransactionOptions,
+    TransactionalProducer,
+};
+use raftsman_types::TopicPartition;
+
+use crate::Queue;
+use crate::journal::Entry;
+
+/// The open transaction of a killed redrive holds back later jobs for this long.
+const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
+const BATCH_BYTES: usize = 512 << 10;
+
+pub(super) enum Writer {
+    DryRun,
+    Plain(Producer),
+    Transactional(Box<JournalWriter>),
+}
+
+pub(super) fn producer_options(client: &Client) -> ProducerOptions {
+    ProducerOptions {
+        batch_bytes: BATCH_BYTES,
+        delivery_timeout: client.options().api_timeout,
+        ..ProducerOptions::default()
+    }
+}
+
+/// Returns each job's outcome, with the offset of its dead letter.
+pub(super) async fn send(
+    producer: &Producer,
+    jobs: Vec<(i64, ProducerRecord)>,
+) -> Vec<(i64, Result<Acked, ClientError>)> {
+    let mut deliveries = Vec::new();
+    for (offset, job) in jobs {
+        deliveries.push((offset, producer.send(job).await));
+    }
+    let mut outcomes = Vec::new();
+    for (offset, delivery) in deliveries {
+        outcomes.push((offset, async { delivery?.await }.await));
+    }
+    outcomes
+}
+
+pub(super) struct JournalWriter {
+    producer: TransactionalProducer,
+    journal: GroupMetadata,
+}
+
+impl JournalWriter {
+    /// Fences the queue's other redrives, and ends their open transaction.
+    pub async fn start(client: &Client, queue: &Queue) -> Result<JournalWriter, ClientError> {
+        let options = TransactionOptions {
+            transactional_id: queue.redrive_group(),
+            timeout: TRANSACTION_TIMEOUT,
+            producer: producer_options(client),
+        };
+        let journal = GroupMetadata {
+            group_id: queue.journal_group(),
+            generation_id: -1,
+            member_id: String::new(),
+            instance_id: None,
+        };
+        Ok(JournalWriter { producer: TransactionalProducer::start(client.clone(), options).await?, journal })
+    }
+
+    /// Writes the jobs and the journal's entry atomically. Returns the position of the last job.
+    pub async fn commit(
+        &mut self,
+        at: &TopicPartition,
+        entry: Entry,
+        jobs: Vec<(i64, ProducerRecord)>,
+    ) -> Result<Option<Acked>, ClientError> {
+        let mut transaction = self.producer.begin().await?;
+        let mut last = None;
+        let sent = async {
+            transaction.send_offsets_with_metadata(&self.journal, &[(at.clone(), -1)].into(), &entry.encode()).await?;
+            for (_, job) in jobs {
+                last = Some(transaction.send(job).await?);
+            }
+            Ok(())
+        };
+        if let Err(error) = sent.await {
+            // If the abort fails too, the transaction times out.
+            let _ = transaction.abort().await;
+            return Err(error);
+        }
+        match (transaction.commit().await, last) {
+            (Err(ClientError::Aborted { cause }), _) => Err(*cause),
+            (Err(error), _) => Err(error),
+            (Ok(()), Some(delivery)) => delivery.await.map(Some),
+            (Ok(()), None) => Ok(None),
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Retention, and the commands that change a queue.
+
+use serde_json::json;
+
+use super::rig::{LATER_MS, fail_jobs, job, options, start, submit, wait_for_numbers};
+use crate::links::rig::{assert_has, at};
+
+#[test]
+fn health_warns_before_jobs_are_removed_and_remembers_them_after_a_restart() {
+    let (mut cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1");
+    submit(&side, vec![job(-4 * 86_400_000); 50]);
+    wait_for_numbers(&side, json!({ "ready": 50, "removed": 0 }));
+    side.wait_for_output("health", "raftsman topics alter jobs -c retention.ms=-1");
+    side.run("queues alter jobs -c retention.ms=-1 -c retention.bytes=500");
+    side.wait_for_output("health", "raftsman topics alter jobs -c retention.bytes=-1");
+    side.delete_records("jobs", 50);
+    side.wait_for_output("health", "removed up to 50 unfinished jobs");
+    cluster.node(1).restart();
+    wait_for_numbers(&side, json!({ "unfinished": 0, "removed": 50 }));
+    side.run("queues purge jobs");
+    assert!(!side.wait_for_output("health", "OK").contains("unfinished jobs"));
+}
+
+#[test]
+fn the_commands_leave_a_topic_to_its_other_readers() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.create_topic("jobs", 1, &[("cleanup.policy", "delete")]);
+    side.run("queues create jobs --job-timeout 5m");
+    fail_jobs(&side, 3);
+    side.run("groups reset audit --topic jobs --to start");
+    let alter = "queues alter jobs --attempts 7 --max-delay 1d";
+    assert_has(&side.try_run(alter).unwrap_err(), &["group audit also uses topic jobs"]);
+    assert_has(&side.run("queues describe jobs"), &["share.delivery.count.limit 5"]);
+    side.run(&format!("{alter} --allow-shared-topic"));
+    assert_has(&side.run("queues describe jobs"), &["share.delivery.count.limit 7", "lock.duration.ms 300000"]);
+    submit(&side, [job(LATER_MS), job(0)]);
+    side.run("queues purge jobs --dry-run");
+    side.run("queues purge jobs --dead-letters --job 0:1");
+    wait_for_numbers(&side, json!({ "ready": 1, "scheduled": 1, "dead_letters": 2, "worker_count": 0 }));
+    assert_has(&side.run("queues purge jobs"), &["Purged 2 unfinished jobs"]);
+    assert_has(&side.run("queues purge jobs --dead-letters"), &["Purged 2 dead letters"]);
+    wait_for_numbers(&side, json!({ "unfinished": 0, "dead_letters": 0, "removed": 0 }));
+    side.run("groups delete audit");
+    assert_has(&side.run("queues delete jobs"), &["Deleted topic dlq.jobs"]);
+    assert_eq!(side.records(&at("jobs", 0), false).len(), 5);
+}
+
+#[test]
+fn an_applied_queue_is_complete_without_a_worker() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, side.run("export --only topics,groups")).unwrap();
+    side.run("queues delete jobs");
+    side.run(&format!("apply {}", file.path().display()));
+    submit(&side, [job(0)]);
+    wait_for_numbers(&side, json!({ "ready": 1 }));
+    side.run("groups delete jobs");
+    assert_has(&side.run("queues list"), &["jobs jobs 0 1 0 dlq.jobs"]);
+}
