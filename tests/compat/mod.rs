@@ -5,13 +5,14 @@
 //! `install.sh` installs the clients in `target/compat`.
 
 mod apply;
-mod browser;
+pub mod browser;
 pub mod clients;
 mod confluent;
 mod console;
 mod console_acting;
 mod console_fields;
 mod console_on_call;
+mod console_queues;
 mod console_reading;
 mod consumer_groups;
 mod delete_records;

@@ -9,7 +9,7 @@ use super::query::Query;
 use super::records::{self, Place, Status};
 use super::response::{Failure, HandlerResult};
 use super::user::ConsoleUser;
-use super::{Shared, produce};
+use super::{Shared, produce, queues};
 
 pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (mut record, status) = records::find(&console, &user, &Place::of(&query)?).await?;
@@ -19,6 +19,11 @@ pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, que
     let unnamed = "the record's headers name no original topic and partition: open the record and choose Resend";
     let origin = Origin::of(&record).ok_or_else(|| Failure::bad_request(unnamed))?;
     produce::check_target(&console, &user, &origin.topic)?;
+    if let Some(name) = &origin.share_group
+        && let Some(response) = queues::resend(&console, &user, name, &record).await?
+    {
+        return Ok(response);
+    }
     if origin.is_reference {
         record = failed_record(&console, &user, &origin, record.timestamp_ms).await?;
     }

@@ -66,7 +66,7 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
 }
 
 /// No broker lists the groups of an offline partition of the offsets topic.
-fn lacks_coordinator(image: &MetadataImage) -> bool {
+pub(super) fn lacks_coordinator(image: &MetadataImage) -> bool {
     let offsets = image.topic_by_name("__consumer_offsets");
     offsets.is_some_and(|topic| topic.partitions.values().any(|partition| partition.leader.is_none()))
 }
@@ -109,6 +109,7 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
     let stalls = stalls(&console, &user, &group, &lags);
     let mut view = describe(&group, &lags, &stalls);
     view["trend"] = json!(trend(&console, &user, &group, &stalls));
+    view["queue"] = group.redriven_queue().or((!group.waiting.is_empty()).then_some(name)).into();
     Ok(Json(view))
 }
 
@@ -200,7 +201,14 @@ mod tests {
         };
         let committed = [(at(0), CommittedOffset { offset: 4, leader_epoch: None })].into();
         let unfinished = [(at(0), 2)].into();
-        let group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting: BTreeMap::new() };
+        let group = Group {
+            kind: Kind::Consumer,
+            described,
+            committed,
+            unfinished,
+            waiting: BTreeMap::new(),
+            jobs: BTreeMap::new(),
+        };
         let unread = ConsumerLag { records: Some(6), age: Some(Duration::from_secs(2)), deleted: 0 };
         for (kind, unread, retained, expected) in [
             (Kind::Consumer, Some(unread), Some(0), json!([6, 6, 6, 2_000])),

@@ -25,6 +25,7 @@ pub(crate) mod page;
 mod partition_health;
 pub(crate) mod produce;
 pub(crate) mod query;
+pub(crate) mod queues;
 pub(crate) mod records;
 pub(crate) mod response;
 #[cfg(test)]
@@ -44,6 +45,7 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::peers::Consoles;
 use raftsman_client::{ClientOptions, Security};
+use raftsman_config::SingleSignOn;
 use raftsman_metadata::{Authorizer, Operation, Resource, StaticSettings};
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
@@ -56,6 +58,7 @@ use login::Logins;
 use response::Failure;
 use user::Clients;
 
+use crate::bearer::BearerTokens;
 use crate::passwords::Passwords;
 
 /// The name under which log filters and JSON logs know the console.
@@ -71,6 +74,7 @@ pub struct ConsoleOptions {
     pub may_write: bool,
     /// Whether users need a certificate, or the password of a user of this broker's listeners.
     pub needs_authentication: bool,
+    pub single_sign_on: Option<SingleSignOn>,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
 }
@@ -110,7 +114,14 @@ impl Parts {
         };
         let own_name = raftsman_config::host_name();
         Parts {
-            logins: options.needs_authentication.then(|| Logins::new(broker.config.node_id, Passwords::new(broker))),
+            logins: options.needs_authentication.then(|| {
+                Logins::new(
+                    broker.config.node_id,
+                    Passwords::new(broker),
+                    BearerTokens::new(broker),
+                    options.single_sign_on,
+                )
+            }),
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),

@@ -2,6 +2,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use raftsman_client::ClientError;
+use raftsman_queues::QueueError;
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
@@ -52,6 +53,15 @@ impl Failure {
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Failure {
         Failure::of_client(&error, StatusCode::BAD_GATEWAY)
+    }
+}
+
+impl From<QueueError> for Failure {
+    fn from(error: QueueError) -> Failure {
+        match error {
+            QueueError::Client(error) => error.into(),
+            QueueError::Message(message) => Failure::new(StatusCode::CONFLICT, message),
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use super::table::*;
 
 pub(super) fn write(page: &mut Page, broker: &BrokerState) {
     backlogs(page, broker);
+    jobs(page, broker);
     share_partitions(page, broker);
     page.value(&SHARE_WAITING_REMOVED, broker.share.removed_waiting_records());
     delayed_consumers(page, broker);
@@ -32,6 +33,27 @@ fn backlogs(page: &mut Page, broker: &BrokerState) {
     for ((group, at), records) in broker.share.abandoned_records() {
         if let Some(labels) = labels(&group, at) {
             page.sample_of(&SHARE_ABANDONED, &labels, records);
+        }
+    }
+}
+
+fn jobs(page: &mut Page, broker: &BrokerState) {
+    let image = broker.metadata.load();
+    for (group, at, backlog) in broker.share.backlogs() {
+        let Some(topic) = image.topic(at.topic_id).filter(|topic| image.has_jobs(&group, topic)) else { continue };
+        if !broker.config.lag_groups.matches(&group) || !broker.config.lag_topics.matches(&topic.name) {
+            continue;
+        }
+        let states = [
+            ("ready", backlog.ready()),
+            ("running", Some(backlog.running)),
+            ("scheduled", backlog.scheduled),
+            ("retrying", Some(backlog.retrying)),
+            ("behind_key", Some(backlog.behind_key)),
+        ];
+        for (state, count) in states.into_iter().filter_map(|(state, count)| Some((state, count?))) {
+            let labels = [Label::Text(&group), Label::Text(&topic.name), at.partition.into(), state.into()];
+            page.sample(&SHARE_JOBS, labels, count);
         }
     }
 }

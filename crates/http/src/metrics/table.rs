@@ -308,6 +308,9 @@ metrics! {
         SHARE_BACKLOG = Gauge "raftsman_share_backlog_records" ["group", "topic", "partition"]
             "Records that a share group has not finished, including running and scheduled ones. The partition leader \
              measures them every 5 seconds, also if the group has no members.";
+        SHARE_JOBS = Gauge "raftsman_share_jobs" ["group", "topic", "partition", "state"]
+            "The backlog by state: `ready`, `running`, `scheduled`, `retrying` or `behind_key`. A state is absent while \
+             its number is unknown.";
         SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
             "How long the first unfinished record that is due has been due, by its timestamp. 0 if no record is due, \
              and absent while unknown.";

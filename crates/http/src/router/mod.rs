@@ -19,12 +19,12 @@ use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Delete, Describe, 
 use raftsman_metadata::Resource;
 use raftsman_types::{Caller, Principal};
 
-use crate::console::login::{self, HasSession};
+use crate::console::login::{self, single_sign_on};
 use crate::console::query::Query;
 use crate::console::response::Failure;
 use crate::console::{
     Shared, admin, brokers, cluster, dead_letters, findings, groups, history, integrity, links, page, produce, protect,
-    records, schemas, topics, unknown_request,
+    queues, records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
 use crate::in_sync::in_sync;
@@ -69,6 +69,9 @@ fn data_routes() -> Table {
     vec![
         ("/login", post(login::log_in), Needs::Nothing),
         ("/logout", post(login::log_out), Needs::Nothing),
+        ("/sso-start", post(single_sign_on::start), Needs::Nothing),
+        ("/sso-finish", post(single_sign_on::finish), Needs::Nothing),
+        ("/identity", get(login::identity), Needs::User),
         ("/cluster", get(cluster::cluster), Needs::User),
         ("/health", get(findings::health), Needs::User),
         ("/history", get(history::history), Needs::User),
@@ -92,6 +95,10 @@ fn data_routes() -> Table {
         ("/schema-settings", post(admin::subjects::configure), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),
+        ("/queues", get(queues::queues), Needs::User),
+        ("/queue", get(queues::queue), Needs::Group(Describe, "name")),
+        ("/failed-jobs", get(queues::failed_jobs), Needs::Group(Describe, "name")),
+        ("/redrive", post(queues::redrive), Needs::Group(Describe, "name")),
         ("/create-topic", post(admin::topics::create), Needs::NewTopic("name")),
         ("/topic-settings", post(admin::topics::configure), Needs::Topic(AlterConfigs, "name")),
         ("/add-partitions", post(admin::topics::add_partitions), Needs::Topic(Alter, "name")),
@@ -138,7 +145,7 @@ fn router(table: Table, console: &Shared) -> Router<Shared> {
     })
 }
 
-/// The user is that of the connection's certificate, else that of the request's session.
+/// The user is that of the connection's certificate, else that of the request's session or token.
 async fn check(
     State((needs, console)): State<(Needs, Shared)>,
     Extension(mut caller): Extension<Caller>,
@@ -152,10 +159,15 @@ async fn check(
     let logins = console.logins.as_ref().filter(|_| caller.principal == Principal::anonymous());
     let session = logins.map(|logins| (logins, request.headers().clone()));
     if let Some((logins, headers)) = &session {
-        let Some(user) = logins.user(headers, &console.metadata.load()) else { return Ok(logins.demand()) };
-        caller.principal = user;
+        let (user, has_session) = match logins.identify(&caller, headers, &console.metadata.load()) {
+            Ok(identified) => identified,
+            Err(rejection) => return Ok(*rejection),
+        };
+        caller = user;
         request.extensions_mut().insert(caller.clone());
-        request.extensions_mut().insert(HasSession);
+        if let Some(has_session) = has_session {
+            request.extensions_mut().insert(has_session);
+        }
     }
     let is_change = !request.method().is_safe();
     if is_change {
@@ -176,7 +188,8 @@ async fn check(
     let response = if is_change { large_bodies::run(request, next).await? } else { next.run(request).await };
     // Some requests wait for news, and the session may have ended meanwhile. A change keeps its
     // response, because it has been made.
+    let session = session.filter(|_| !is_change);
     let ended =
-        session.filter(|(logins, headers)| !is_change && logins.user(headers, &console.metadata.load()).is_none());
-    Ok(ended.map_or(response, |(logins, _)| logins.demand()))
+        session.and_then(|(logins, headers)| logins.identify(&caller, &headers, &console.metadata.load()).err());
+    Ok(ended.map_or(response, |rejection| *rejection))
 }

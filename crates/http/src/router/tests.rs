@@ -25,6 +25,7 @@ const ANONYMOUS: &str = "ANONYMOUS";
 /// A request for each data route that needs a user, with its status for a user without permissions.
 /// `NAME` stands for a topic or group.
 const WALK: &[(&str, &str, u16)] = &[
+    ("/identity", "", 200),
     ("/cluster", "", 200),
     ("/health", "", 502),
     ("/history?topic=NAME", "", 200),
@@ -56,6 +57,7 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/delete-topic?name=NAME", "{}", 403),
     ("/reset-offsets?name=NAME", "", 403),
     ("/reset-offsets?name=NAME", "{}", 403),
+    ("/redrive?name=NAME", "{}", 403),
     ("/delete-group?name=NAME", "{}", 403),
     ("/users", "", 403),
     ("/user?name=NAME", "{}", 403),
@@ -107,7 +109,10 @@ fn the_walk_covers_every_route() {
     let (open, checked): (Vec<_>, Vec<_>) =
         data_routes().into_iter().chain(page_routes()).partition(|(.., needs)| matches!(needs, Needs::Nothing));
     assert_eq!(checked.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), walked);
-    assert_eq!(open.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), ["/login", "/logout", "/", "/{file}"]);
+    assert_eq!(
+        open.iter().map(|(path, ..)| *path).collect::<Vec<_>>(),
+        ["/login", "/logout", "/sso-start", "/sso-finish", "/", "/{file}"]
+    );
     let of_health = health_routes(&node(Authorizer::NONE, None)).into_iter().map(|(path, _)| path);
     assert_eq!(of_health.collect::<Vec<_>>(), ["/health", "/ready", "/serving", "/in-sync", "/metrics"]);
 }

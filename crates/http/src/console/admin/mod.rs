@@ -24,7 +24,7 @@ const BODY_BYTES: usize = 512 << 10;
 /// Users, ACLs or quotas in one response.
 const LISTED: usize = 2_000;
 
-async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
+pub(super) async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
     parse_up_to(body, BODY_BYTES).await
 }
 

@@ -10,9 +10,11 @@ import { links } from './links.js';
 import { follow, live, onChange } from './live.js';
 import { showLogin, showUser } from './login.js';
 import { sentence, trouble } from './pieces.js';
+import { queues, queue } from './queues.js';
 import { quotas } from './quotas.js';
 import { schemas, subject } from './schemas.js';
 import { loginDemanded, pause } from './server.js';
+import { finishSingleSignOn } from './sso.js';
 import { topics, topic } from './topics.js';
 import { users } from './users.js';
 
@@ -26,6 +28,8 @@ const ROUTES = [
   [/^\/topics\/([^/]+)(?:\/([a-z]+))?$/, topic, '#/topics'],
   [/^\/groups$/, groups, '#/groups'],
   [/^\/groups\/([^/]+)$/, group, '#/groups'],
+  [/^\/queues$/, queues, '#/queues'],
+  [/^\/queues\/([^/]+)$/, queue, '#/queues'],
   [/^\/schemas$/, schemas, '#/schemas'],
   [/^\/schemas\/([^/]+)$/, subject, '#/schemas'],
   [/^\/links$/, links, '#/links'],
@@ -193,7 +197,7 @@ function theme(next) {
 const KEYS = [
   ['/', 'Search or filter what is shown'],
   ['Ctrl K', 'Go to a topic or group'],
-  ['C   T   G   S   L   A', 'Cluster, topics, groups, schemas, links, access'],
+  ['C   T   G   Q   S   L   A', 'Cluster, topics, groups, queues, schemas, links, access'],
   ['↑  ↓', 'Move through a list'],
   ['Enter', 'Open'],
   ['Esc', 'Close'],
@@ -241,6 +245,7 @@ function onKey(event) {
     c: () => { location.hash = '#/'; },
     t: () => { location.hash = '#/topics'; },
     g: () => { location.hash = '#/groups'; },
+    q: () => { location.hash = '#/queues'; },
     s: () => { location.hash = '#/schemas'; },
     l: () => { location.hash = '#/links'; },
     a: () => { location.hash = '#/users'; },
@@ -280,5 +285,7 @@ loginDemanded.then(demand => {
   showLogin(main, demand);
 });
 setInterval(() => live.lostAt && notice(), 1000);
-open();
-follow();
+finishSingleSignOn().then(() => {
+  open();
+  follow();
+});

@@ -66,7 +66,9 @@ export class Selection {
   /** @param {Letter[]} letters */
   confirm(letters) {
     const left = [...letters].sort((a, b) => a.partition - b.partition || a.offset - b.offset);
-    const progress = () => `${number(letters.length - left.length)} of ${plural(letters.length, 'dead letter')} resent`;
+    let handled = 0;
+    const progress = () => `${number(letters.length - left.length - handled)} of ${plural(letters.length, 'dead letter')} resent`
+      + (handled > 0 ? `, and ${number(handled)} redriven or purged before` : '');
     const dialog = openForm(this.page, {
       title: 'Resend dead letters of',
       about: this.topic,
@@ -79,10 +81,11 @@ export class Selection {
         // Stopping at the first failure keeps the order, and another attempt continues there.
         while (left.length > 0 && dialog.open) {
           const [letter] = left;
-          await ask('resend-dead-letter', { topic: this.topic, partition: letter.partition, offset: letter.offset }, { body: {} }).catch(error => {
+          const { jobs } = await ask('resend-dead-letter', { topic: this.topic, partition: letter.partition, offset: letter.offset }, { body: {} }).catch(error => {
             const doubt = error.status >= 500 ? ', but may have been written' : '';
             throw new Error(`${progress()}. Record ${keyOf(letter)} failed${doubt}: ${error.message}`);
           });
+          if (jobs === 0) handled += 1;
           left.shift();
           this.selected.delete(keyOf(letter));
           this.resent.add(keyOf(letter));

@@ -72,6 +72,8 @@ export function group(page, name) {
         h('h1.mono', {}, state.name, kindOf(state.kind)),
         h('p', {}, page.failure ? 'The current lag is unknown.' : lagSentence(state), ' ', stateOf(state.state)),
         !page.failure && trendSentence(state),
+        state.queue && h('p', {}, state.queue === name ? 'This group runs the jobs of the queue ' : 'Keep this group. It records the redriven jobs of the queue ',
+          h('a.mono', { href: link('queues', state.queue) }, state.queue), '.'),
         h('div.actions', {}, action('Delete the group', () => deleteGroup(page, state), 'danger'),
           action('Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),

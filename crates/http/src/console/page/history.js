@@ -12,6 +12,7 @@ import { ask } from './server.js';
  * @typedef {{ times: number[], produced: Values, consumed?: Values, groups: { name: string, lag: Values }[], groupCount?: number }} History
  */
 
+const WORDS = { unit: 'records', produced: 'Produced', consumed: 'Committed', lag: 'Lag', title: 'Consumer lag' };
 const MINUTE = 60000;
 const RANGES = { 5: '5 min', 15: '15 min', 60: '1 h' };
 
@@ -20,7 +21,7 @@ const RANGES = { 5: '5 min', 15: '15 min', 60: '1 h' };
  * @param {import('./loading.js').Page} page
  * @param {{ group?: string, topic?: string }} scope
  */
-export function followHistory(page, scope) {
+export function followHistory(page, scope, words = WORDS) {
   /** @type {History} */
   let history = { times: [], produced: [], groups: [] };
   /** @type {number | null} */
@@ -34,15 +35,15 @@ export function followHistory(page, scope) {
     // The history of a node that has just started fills the width.
     const from = Math.min(to - MINUTE, Math.max(times[0] ?? to, to - Number(chosen) * MINUTE));
     const axis = { times, from, to, pointer, point };
-    const rates = [{ name: 'Produced', values: produced }, ...consumed ? [{ name: 'Committed', values: consumed }] : []];
-    const lags = groups.map(({ name, lag }) => consumed ? { name: 'Lag', values: lag } : { name, values: lag, href: link('groups', name) });
+    const rates = [{ name: words.produced, values: produced }, ...consumed ? [{ name: words.consumed, values: consumed }] : []];
+    const lags = groups.map(({ name, lag }) => consumed ? { name: words.lag, values: lag } : { name, values: lag, href: link('groups', name) });
     const selection = groupCount > groups.length ? `, the highest ${groups.length} of ${number(groupCount)} groups` : '';
     const ranges = Object.entries(RANGES).map(([minutes, label]) =>
       h('button', { type: 'button', 'aria-pressed': String(minutes === chosen), onclick: () => page.go({ ...page.parameters, minutes }) }, label));
     return h('section.history', { 'data-key': 'history' },
       h('header', {}, h('h2', {}, 'History'), h('span.choice', { role: 'group', 'aria-label': 'Period' }, ranges)),
-      chart('Throughput', 'records per second', rates.map(line => ({ ...line, values: smoothed(times, line.values) })), axis),
-      chart('Consumer lag', `records${selection}`, lags, axis, groups.length ? undefined : 'No group has been sampled'));
+      chart('Throughput', `${words.unit} per second`, rates.map(line => ({ ...line, values: smoothed(times, line.values) })), axis),
+      chart(words.title, `${words.unit}${selection}`, lags, axis, groups.length ? undefined : 'No group has been sampled'));
   };
 }
 

@@ -14,8 +14,8 @@ const ENCODINGS = { ...PRIMITIVES, connect: 'Kafka Connect JSON, read by its emb
 
 const formats = ({ parameters: { keyFormat, valueFormat } }) => ({ keyFormat, valueFormat });
 
-// Returns a function that draws the record named in the address, if one is.
-export function openRecord(page, topic) {
+// Returns a function that draws the record named in the address, if one is. `button` replaces the Resend button.
+export function openRecord(page, topic, button) {
   const loaded = new Map();
   const chosen = {};
   let previous;
@@ -42,7 +42,7 @@ export function openRecord(page, topic) {
     const [partition, offset] = name.split(':');
     return h('aside.record', { 'aria-label': `Record ${offset} of partition ${partition}`, 'data-key': 'record' },
       h('header', {}, h('h2', {}, h('span.soft', {}, 'Partition '), partition, h('span.soft', {}, ', offset '), offset),
-        record && record !== brief && action('Resend', () => openProduce(page, topic, partitions, record)),
+        record && record !== brief && (button ? button(record) : action('Resend', () => openProduce(page, topic, partitions, record))),
         h('button.quiet', { type: 'button', onclick: close, 'aria-label': 'Close the record' }, '✕')),
       error ? h('p.stale', {}, sentence(error.message)) : record ? content(page, topic, record, chosen)
         : h('p.loading', {}, 'Loading'));

@@ -34,7 +34,7 @@ use content::Layout;
 use filter::Filter;
 pub(super) use raftsman_client::scan::Status;
 use scan::{Scan, Search};
-pub(super) use single::{Place, find};
+pub(super) use single::{Place, brief, find};
 pub(crate) use single::{part, record};
 use view::Detail;
 
@@ -53,7 +53,7 @@ const TURN: Duration = Duration::from_secs(10);
 
 /// Limits that all users of this console share.
 pub(super) struct Turns {
-    searches: Semaphore,
+    pub(super) searches: Semaphore,
     tails: Semaphore,
 }
 

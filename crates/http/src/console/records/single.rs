@@ -47,6 +47,18 @@ pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, que
     Ok(Json(view))
 }
 
+/// A committed record as lists show it.
+pub(crate) async fn brief(
+    console: &Shared,
+    user: &ConsoleUser,
+    record: &ConsumerRecord,
+) -> Result<serde_json::Value, Failure> {
+    let layout = Layout::of(&Query::default())?;
+    let decoder = layout.decoder(Schemas::of(console, user));
+    decoder.prepare(record).await;
+    Ok(view(&Content::new(record, &decoder, &layout), Status::Committed, Detail::LIST))
+}
+
 /// All bytes of a `part`: `key`, `value`, or a header by its position. With `decoded`, all of the
 /// JSON that a schema makes of a key or value.
 pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query: Query) -> Result<Response, Failure> {

@@ -1,0 +1,105 @@
+// Job queues: their jobs by state, their workers and their settings.
+
+import { h } from './dom.js';
+import { followFailedJobs, redrive } from './failed-jobs.js';
+import { action } from './form.js';
+import { duration, meaning, number, plural } from './format.js';
+import { followHistory } from './history.js';
+import { now } from './live.js';
+import { empty, fact, link, loading, searchField, sentence, stale, table, trouble } from './pieces.js';
+import { ask } from './server.js';
+
+/**
+ * @typedef {import('./loading.js').Page} Page
+ * @typedef {'ready' | 'running' | 'scheduled' | 'retrying' | 'behind_key' | 'dead_letters' | 'unfinished' | 'removed' | 'oldest_due_ms'} Count
+ * @typedef {Record<Count, number | null> & { queue: string, topics: string[], worker_count: number, dead_letter_topic: string | null }} Queue
+ * @typedef {Queue & { workers: Record<string, string>[], settings: Record<string, string>[], problems: string[], stalled_since: number | null }} Details
+ */
+
+const WORDS = { unit: 'jobs', produced: 'Added', consumed: 'Finished', lag: 'Unfinished', title: 'Backlog' };
+
+/** @param {number | null} value */
+const count = value => value === null ? 'unknown' : number(value);
+
+/** @type {[string, (queue: Queue) => string][]} */
+const COLUMNS = [
+  ['Ready', it => count(it.ready)],
+  ['Running', it => count(it.running)],
+  ['Scheduled', it => count(it.scheduled)],
+  ['Retrying', it => count(it.retrying)],
+  ['Dead', it => it.dead_letter_topic ? count(it.dead_letters) : 'not kept'],
+  ['Oldest due', ({ oldest_due_ms: ms }) => ms === null ? 'unknown' : ms === 0 ? '–' : duration(ms)],
+  ['Workers', it => number(it.worker_count)],
+];
+
+/** @param {string[]} problems */
+const caveats = problems => problems.map(problem => h('p.stale', {}, sentence(problem)));
+
+/** @param {Queue} queue */
+const tags = ({ ready, removed, worker_count: workers }) => [
+  Boolean(ready) && workers === 0 && h('span.tag.warn', {}, 'no workers'),
+  Boolean(removed) && h('span.tag.bad', {}, `${number(removed)} removed`),
+];
+
+/** @param {Page} page */
+export function queues(page) {
+  page.title('Queues');
+  /** @type {{ queues: Queue[], problems: string[] } | null} */
+  let listed = null;
+  page.every(3000, async () => { listed = await ask('queues', { find: page.parameters.find }, { signal: page.signal }); });
+  return () => {
+    if (!listed) return page.failure ? trouble(page.failure) : loading();
+    const find = page.parameters.find ?? '';
+    const rows = listed.queues.map(it => h('tr', { 'data-key': it.queue, 'data-row': true },
+      h('th', { scope: 'row' }, h('a.mono.whole', { href: link('queues', it.queue) }, it.queue), tags(it)),
+      COLUMNS.map(([title, text]) => h('td.num', { 'data-label': title.toLowerCase() }, text(it)))));
+    const none = find ? empty('No queue has such a name') : empty('There are no queues yet', 'Create one with ', h('code', {}, 'raftsman queues create NAME'), '.');
+    return [
+      h('header.headline.row', {}, h('h1', {}, 'Queues'), h('p', {}, plural(rows.length, 'queue'))),
+      stale(page), caveats(listed.problems),
+      h('div.toolbar', { 'data-key': 'toolbar' }, searchField('Filter by name', find, (/** @type {string} */ value) => { page.go({ find: value }); page.reload(); })),
+      rows.length > 0 ? table([['th.grow', 'Name'], ...COLUMNS.map(([title]) => ['th.num', title])], rows) : listed.problems.length === 0 && none,
+    ];
+  };
+}
+
+/** @type {(page: Page, name: string) => () => unknown} */
+export function queue(page, name) {
+  page.title(name);
+  /** @type {Details | null} */
+  let state = null;
+  const history = followHistory(page, { group: name }, WORDS);
+  const failedJobs = followFailedJobs(page, name);
+  page.every(2000, async () => { state = await ask('queue', { name }, { signal: page.signal }); });
+  return () => {
+    if (!state) return page.failure ? trouble(page.failure) : loading();
+    const isStalled = state.stalled_since !== null && state.worker_count > 0 && !state.running;
+    return [
+      headline(page, state), stale(page), caveats(state.problems),
+      isStalled && h('p.stale', {}, `Stalled: jobs are due, but none has run for ${duration(now() - Number(state.stalled_since))}. Check the workers.`),
+      Boolean(state.removed) && h('p.stale', {}, `Retention or DeleteRecords removed up to ${plural(state.removed, 'unfinished job')}. Raise the topic’s retention, and submit them again.`),
+      history(), failedJobs(state.dead_letter_topic), workers(state), settings(state),
+    ];
+  };
+}
+
+/** @type {(page: Page, state: Details) => Element} */
+const headline = (page, state) => h('header.headline.topic', {},
+  h('p.crumb', {}, h('a', { href: '#/queues' }, 'Queues')),
+  h('h1.mono', {}, state.queue, tags(state)),
+  h('p', {}, state.unfinished === null ? 'An unknown number of jobs' : plural(state.unfinished, 'unfinished job'),
+    state.topics.map((topic, index) => [index ? ', ' : ' in ', h('a.mono', { href: link('topics', topic) }, topic)]),
+    '. The ', h('a', { href: link('groups', state.queue) }, 'share group'), ' has the details of each partition.'),
+  h('div.actions', {}, Boolean(state.dead_letters) && action('Redrive all', () => redrive(page, state.queue), 'primary')),
+  h('dl.facts', {}, COLUMNS.map(([title, text]) => fact(title, text(state))), Boolean(state.behind_key) && fact('Behind their key', number(state.behind_key))));
+
+/** @param {Details} state */
+const workers = state => h('section', { 'data-key': 'workers' }, h('h2', {}, 'Workers'), state.workers.length === 0 ? h('p.soft', {}, 'No worker is running.')
+  : table([['th.grow', 'Client'], ['th', 'Member'], ['th', 'Address']], state.workers.map(worker => h('tr', {},
+    h('th', { scope: 'row' }, worker.client_id), h('td.mono.names', {}, worker.member_id), h('td.mono', {}, worker.host.replace(/^\//, ''))))));
+
+/** @param {Details} state */
+const settings = state => h('section', { 'data-key': 'settings' }, h('h2', {}, 'Settings'),
+  table([['th', 'Setting'], ['th.grow', 'Value'], ['th', 'Of']], state.settings.map(({ setting, value, of }) => h('tr', {},
+    h('th.mono.setting', { scope: 'row' }, setting), h('td.names', {}, h('span.mono', {}, value), ' ', h('span.soft', {}, meaning(setting, value))), h('td.names', {}, of)))),
+  h('p.soft', {}, 'Change them with ', h('code', {}, 'raftsman queues alter'), '.'));
