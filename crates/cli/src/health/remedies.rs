@@ -11,11 +11,14 @@ pub(super) struct Remedies(pub String);
 impl Remedies {
     /// A kind can have several rows. Then those apply whose output occurs in the finding's details.
     pub(super) fn of(&self, finding: &Finding) -> String {
+        // The details of a warning lack the label with which they are printed.
+        let label = if finding.severity == Severity::Warning { "Warning" } else { "" };
+        let printed = format!("{label}\n{}", finding.details.join("\n"));
         let mut rows = Vec::from_iter(self.0.lines().filter_map(|line| {
             let cells = Vec::from_iter(line.split('|').map(str::trim));
             let ["", output, kind, _risk, action, ""] = cells[..] else { return None };
             let mut outputs = output.split('`').skip(1).step_by(2);
-            let occurs = outputs.any(|output| finding.details.iter().any(|line| line.contains(output)));
+            let occurs = outputs.any(|output| printed.contains(output));
             (kind.trim_matches('`') == finding.kind).then_some((occurs, action))
         }));
         if rows.iter().any(|(occurs, _)| *occurs) {
@@ -36,6 +39,15 @@ impl Remedies {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_warning_does_not_get_the_remedy_of_another_warning() {
+        let table = "| `jobs` | `x` | Risk | Add workers |\n| `Warning` | `x` | Risk | Follow the line |";
+        let details = vec!["replicas share a rack".to_owned()];
+        let finding =
+            Finding { kind: "x", severity: Severity::Warning, title: String::new(), details, is_from_metadata: false };
+        assert_eq!(Remedies(table.to_owned()).of(&finding), "Follow the line");
+    }
 
     #[test]
     fn a_finding_gets_the_remedy_of_its_own_row() {
