@@ -3,8 +3,8 @@ use std::ffi::OsString;
 use clap::{Args, Parser, Subcommand};
 use raftsman_tools::addressing::profiles;
 use raftsman_tools::declarative::{apply, export};
-use raftsman_tools::login;
 use raftsman_tools::short;
+use raftsman_tools::sign_on;
 
 /// A Kafka cluster and its tools in one program.
 #[derive(Debug, Parser)]
@@ -62,9 +62,11 @@ pub enum Command {
     #[command(alias = "profiles")]
     Profile(profiles::Arguments),
     /// Log in to a saved cluster with the company's identity provider.
-    Login(login::LoginArguments),
+    #[command(name = "login")]
+    LogIn(sign_on::LogInArguments),
     /// Revoke and delete the tokens of a login.
-    Logout(login::ProfileArgument),
+    #[command(name = "logout")]
+    LogOut(sign_on::ProfileArgument),
     /// Re-form the controller quorum from one surviving controller.
     #[command(subcommand)]
     Quorum(crate::quorum::QuorumCommand),

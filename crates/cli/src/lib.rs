@@ -40,9 +40,9 @@ use clap::{CommandFactory, FromArgMatches};
 use raftsman_tools::addressing::profiles;
 use raftsman_tools::declarative::{apply, export};
 use raftsman_tools::failure::Failure;
-use raftsman_tools::login;
 use raftsman_tools::output::complain;
 use raftsman_tools::short;
+use raftsman_tools::sign_on;
 
 use crate::arguments::{Arguments, Command};
 pub use crate::docs::Page;
@@ -103,8 +103,8 @@ fn run(Arguments { log_level, command }: Arguments, pages: &[Page]) -> Result<Ex
         Command::Apply(command) => apply::run(&command),
         Command::Export(command) => export::run(&command),
         Command::Profile(command) => profiles::run(&command),
-        Command::Login(command) => login::log_in(&command),
-        Command::Logout(command) => login::log_out(&command),
+        Command::LogIn(command) => sign_on::log_in(&command),
+        Command::LogOut(command) => sign_on::log_out(&command),
         Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),
         Command::Verify(command) => verify::run(&command),

@@ -40,7 +40,7 @@ fn the_manual_leads_from_an_empty_keycloak_to_a_team() {
     }
     let blocks =
         Vec::from_iter(page.split("```").skip(1).step_by(2).filter_map(|block| Some(block.split_once('\n')?.1)));
-    let [start, realm, settings, grant, login, ..] = blocks[..] else { panic!("the page has fewer steps") };
+    let [start, realm, settings, grant, sign_on, ..] = blocks[..] else { panic!("the page has fewer steps") };
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path();
     let run = |script: &str| succeed(shell(home, script));
@@ -74,7 +74,7 @@ fn the_manual_leads_from_an_empty_keycloak_to_a_team() {
     browser.click("ann");
     browser.wait_for("Group:/payments");
 
-    let mut commands = start_in_background(home, login, "login.log");
+    let mut commands = start_in_background(home, sign_on, "login.log");
     browser.open(&wait_until_some("the address", WAIT_TIMEOUT, || {
         Some(read("login.log").split_once("Or open ")?.1.split_once(' ')?.0.to_owned())
     }));

@@ -58,7 +58,7 @@ fn chromium_logs_in_below_a_sub_path_with_300_groups() {
 
 #[test]
 #[ignore = "needs Node.js"]
-fn wrong_logins_are_rejected_with_their_cause() {
+fn wrong_redirects_and_id_tokens_are_rejected_with_their_cause() {
     let company = Company::start();
     let node = &company.cluster.nodes[0];
     add_acls(&company.cluster, "--allow-principal User:* --deny-principal Group:guests --topic public");
@@ -161,7 +161,7 @@ fn settings_that_would_fail_open_prevent_startup() {
 
 #[test]
 #[ignore = "needs Node.js"]
-fn after_a_login_commands_need_no_flags_and_renew_the_token_once() {
+fn after_the_device_flow_commands_need_no_flags_and_renew_the_token_once() {
     let company = Company::start();
     let start = |line: &str| {
         RunningCommand::start(&Vec::from_iter(line.split(' ')), |command| {
@@ -175,18 +175,18 @@ fn after_a_login_commands_need_no_flags_and_renew_the_token_once() {
     let run = |line: &str| finish(start(line));
     let node = &company.cluster.nodes[0];
     run(&format!("profile create work -b {}", node.client_address)).unwrap();
-    let login = format!(
+    let sign_on = format!(
         "login --profile work --plaintext --client-id cli --ca-file {} --proxy {} --issuer {}",
         company.ca_file,
         company.proxy_url(),
         company.issuer
     );
-    assert!(run(&format!("{login}/")).unwrap_err().contains("but the configured one is"));
-    let mut login = start(&login);
-    company.visit(&login.wait_for("the address", WAIT_TIMEOUT, |text| {
+    assert!(run(&format!("{sign_on}/")).unwrap_err().contains("but the configured one is"));
+    let mut sign_on = start(&sign_on);
+    company.visit(&sign_on.wait_for("the address", WAIT_TIMEOUT, |text| {
         Some(text.split_once("Or open ")?.1.split_once(' ')?.0.to_owned())
     }));
-    finish(login).unwrap();
+    finish(sign_on).unwrap();
 
     let path = company.home.path().join("raftsman/profiles/work.login");
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);

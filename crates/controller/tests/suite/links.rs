@@ -1,6 +1,6 @@
 //! Tests of AlterLink, and of the restrictions that mirror topics impose on other requests.
 
-use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply};
+use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
 use raftsman_metadata::LinkState::{
     Aborting, Adopting, FailedOver, FailingOver, Following, Promoted, Promoting, Recopying, Sealing,
 };
@@ -18,7 +18,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_rpc::metadata::Batch;
-use raftsman_types::Uuid;
+use raftsman_types::{UserGroups, Uuid};
 
 use crate::support::{World, new_topic, text};
 
@@ -469,4 +469,16 @@ fn tiered_storage_cannot_be_turned_off_on_a_mirror_topic() {
         let outcome = world.run(&world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(request)));
         assert!(outcome.entries.is_empty() && text::reply(&outcome.reply)[0].contains("link old"), "{outcome:?}");
     }
+}
+
+#[test]
+fn a_link_cannot_act_for_a_user_whose_groups_it_would_forget() {
+    let world = &mut unlinked();
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.allow_all_but("alice", &[]);
+    let mut create = world.forwarded(0, KafkaRequest::AlterLink(request("create", &[])));
+    let Request::Forwarded(forwarded) = &mut create else { panic!("not forwarded") };
+    forwarded.caller.groups = UserGroups::new(vec!["staff".to_owned()]);
+    let reply = format!("{:?}", world.run(&create).reply);
+    assert!(reply.contains("without groups") && world.image.links.is_empty(), "{reply}");
 }

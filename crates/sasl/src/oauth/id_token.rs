@@ -19,9 +19,9 @@ use crate::outcome::{Identity, Rejection};
 /// A random text that one browser keeps during one login. The state, the nonce and the PKCE verifier are derived from
 /// it, so none of them can be combined with those of another login.
 #[derive(Clone, Copy)]
-pub struct LoginSecret<'a>(pub &'a str);
+pub struct FlowSecret<'a>(pub &'a str);
 
-impl LoginSecret<'_> {
+impl FlowSecret<'_> {
     fn derive(self, purpose: &str) -> String {
         BASE64.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.0.as_bytes()), purpose.as_bytes()))
     }

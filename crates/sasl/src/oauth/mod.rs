@@ -16,7 +16,7 @@ mod user_name;
 pub use access_token::{AccessToken, TokenRequest, UnsecuredClaims};
 pub use discovery::Discovery;
 pub use groups::GroupsClaim;
-pub use id_token::{IdToken, IdTokenRules, LoginSecret};
+pub use id_token::{FlowSecret, IdToken, IdTokenRules};
 pub use key_set::KeySet;
 pub use message::Extensions;
 pub(crate) use message::{message, read_message};

@@ -1,4 +1,6 @@
-use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, StaticSettings};
+use raftsman_metadata::{
+    Acl, ConfigResource, MetadataImage, MetadataRecord, Operation, PartitionImage, Resource, StaticSettings,
+};
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, LogReader};
 use raftsman_takeover::{Export, ExportOptions, NodeFacts, check_node, export, missing_directories};
@@ -303,4 +305,12 @@ fn a_rollback_leaves_out_and_reports_each_broker_setting_that_kafka_lacks() {
         assert_one(&export.findings.losses, name);
         assert_eq!(after.configs, before.configs);
     }
+}
+
+#[test]
+fn acls_of_groups_are_reported_as_lost() {
+    let (mut image, _) = imported(&kafka([]));
+    let acl = Acl { principal: "Group:guests".into(), ..Acl::deny("", Operation::All, Resource::Topic("orders")) };
+    image.acls = [acl].into_iter().collect();
+    assert_one(&exported(&image, false).0.findings.losses, "Group:guests");
 }

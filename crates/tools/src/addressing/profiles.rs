@@ -20,7 +20,7 @@ use crate::kafka::{
 };
 use crate::output::{complain, say};
 use crate::private_file::write_private;
-use crate::saved_login::LoginFile;
+use crate::saved_credentials::CredentialsFile;
 use crate::schema_registry::URL;
 
 /// The file with the name of the selected profile.
@@ -96,12 +96,12 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         Action::Delete { name, yes } => {
             let path = profiles.existing(name)?;
             confirm(*yes, &format!("Delete profile {name}"))?;
-            let login = LoginFile::beside(&path);
-            if login.0.exists() {
-                if let Err(failure) = block_on(login.log_out()) {
+            let saved = CredentialsFile::beside(&path);
+            if saved.0.exists() {
+                if let Err(failure) = block_on(saved.log_out()) {
                     complain!("WARN {failure}");
                 }
-                fs::remove_file(&login.0).map_err(Failure::system(format!("cannot remove {}", login.0.display())))?;
+                fs::remove_file(&saved.0).map_err(Failure::system(format!("cannot remove {}", saved.0.display())))?;
             }
             if profiles.saved_selection()?.as_ref() == Some(name) {
                 profiles.select(None)?;

@@ -8,7 +8,7 @@ use raftsman_config::{client_security, resolve_placeholders};
 
 use super::properties::{Properties, read_values};
 use crate::failure::Failure;
-use crate::saved_login::{LOGIN_FILE, LoginFile};
+use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile};
 
 /// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
 /// person who watches.
@@ -73,16 +73,18 @@ impl ClientProperties {
     pub(crate) fn security(&self) -> Result<Security, Failure> {
         let protocol = self.get(PROTOCOL).unwrap_or_default().to_ascii_uppercase();
         let is_oauth = || self.get("sasl.mechanism").is_some_and(|name| name.eq_ignore_ascii_case("OAUTHBEARER"));
-        let login =
-            protocol.strip_prefix("SASL_").filter(|_| is_oauth()).and_then(|rest| Some((rest, self.get(LOGIN_FILE)?)));
+        let saved = protocol
+            .strip_prefix("SASL_")
+            .filter(|_| is_oauth())
+            .and_then(|rest| Some((rest, self.get(CREDENTIALS_FILE)?)));
         // Nodes share `client_security` and must never read a person's login, so it only configures TLS for one.
-        let property = |key: &str| match login {
+        let property = |key: &str| match saved {
             Some((transport, _)) if key == PROTOCOL => Some(transport.to_owned()),
             _ => self.get(key).map(str::to_owned),
         };
         let security = client_security("the client", &property, &self.redaction).map_err(Failure::Usage)?;
-        let Some((_, file)) = login else { return Ok(security) };
-        Ok(Security::new(security.tls().cloned(), Some(LoginFile(file.into()).credentials())))
+        let Some((_, file)) = saved else { return Ok(security) };
+        Ok(Security::new(security.tls().cloned(), Some(CredentialsFile(file.into()).credentials())))
     }
 
     /// The options every client has.

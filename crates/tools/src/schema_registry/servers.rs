@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, Properties};
-use crate::saved_login::{LOGIN_FILE, LoginFile};
+use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile};
 
 pub const URL: &str = "schema.registry.url";
 /// Every other property may be written with or without this.
@@ -221,9 +221,9 @@ pub fn inherit_sasl_credentials(properties: &mut Properties) {
 fn token_source(properties: &Properties, url: &str) -> Result<Option<SaslCredentials>, Failure> {
     let is = |key: &str, value: &str| properties.get(key).is_some_and(|it| it.eq_ignore_ascii_case(value));
     let is_requested = is(&prefixed_if_given(properties, BEARER_SOURCE), INHERIT_TOKEN);
-    if let Some(file) = properties.resolved(LOGIN_FILE)? {
+    if let Some(file) = properties.resolved(CREDENTIALS_FILE)? {
         let is_sent = is_requested || secure_url(url).is_ok() || is("security.protocol", "SASL_PLAINTEXT");
-        return Ok(is_sent.then(|| LoginFile(file.into()).credentials()));
+        return Ok(is_sent.then(|| CredentialsFile(file.into()).credentials()));
     }
     if !is_requested || !is("sasl.mechanism", "OAUTHBEARER") {
         return Ok(None);

@@ -2,7 +2,7 @@
 //! so that an unauthenticated client takes no memory.
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use raftsman_sasl::LoginSecret;
+use raftsman_sasl::FlowSecret;
 use raftsman_types::WallTime;
 
 pub(super) const LIFETIME_SECONDS: u64 = 600;
@@ -47,8 +47,8 @@ impl PendingLogin {
         Some((PendingLogin { cookie: cookie.to_owned(), return_to }, WallTime(began.parse().ok()?)))
     }
 
-    pub fn secret(&self) -> LoginSecret<'_> {
-        LoginSecret(&self.cookie)
+    pub fn secret(&self) -> FlowSecret<'_> {
+        FlowSecret(&self.cookie)
     }
 }
 

@@ -1,6 +1,6 @@
 //! `raftsman login` and `logout`: a person's OAuth tokens for a profile.
 //!
-//! `device_flow` gets the first tokens. [`crate::saved_login`] stores and renews them.
+//! `device_flow` gets the first tokens. [`crate::saved_credentials`] stores and renews them.
 
 mod device_flow;
 
@@ -13,7 +13,7 @@ use crate::addressing::profiles::Profiles;
 use crate::failure::Failure;
 use crate::kafka::{Properties, block_on, read_values, variable};
 use crate::output::say;
-use crate::saved_login::{LOGIN_FILE, LoginFile, ProviderOptions, SavedLogin};
+use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile, ProviderOptions, SavedCredentials};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
@@ -21,7 +21,7 @@ use crate::saved_login::{LOGIN_FILE, LoginFile, ProviderOptions, SavedLogin};
   raftsman login --profile production --issuer https://login.example.com/realms/main --client-id raftsman-cli
   raftsman login
   raftsman login --print-token")]
-pub struct LoginArguments {
+pub struct LogInArguments {
     #[command(flatten)]
     profile: ProfileArgument,
     /// Issuer URL of the OpenID Connect provider. The profile remembers this and the following flags.
@@ -62,20 +62,20 @@ impl ProfileArgument {
 }
 
 /// A profile that was copied from another one shares its login.
-fn login_file(profile: &Path) -> Result<LoginFile, Failure> {
-    let named = read_values(Some(profile), &[])?.remove(LOGIN_FILE);
-    Ok(LoginFile(absolute(&named.map_or_else(|| LoginFile::beside(profile).0, |path| path.trim().into()))?))
+fn credentials_file(profile: &Path) -> Result<CredentialsFile, Failure> {
+    let named = read_values(Some(profile), &[])?.remove(CREDENTIALS_FILE);
+    Ok(CredentialsFile(absolute(&named.map_or_else(|| CredentialsFile::beside(profile).0, |path| path.trim().into()))?))
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Failure> {
     std::path::absolute(path).map_err(Failure::system(format!("cannot locate {}", path.display())))
 }
 
-pub fn log_in(arguments: &LoginArguments) -> Result<ExitCode, Failure> {
+pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
     let profiles = Profiles::locate(&variable);
     let name = arguments.profile.name(&profiles)?;
     let path = profiles.existing(&name)?;
-    let file = login_file(&path)?;
+    let file = credentials_file(&path)?;
     if arguments.print_token {
         let token =
             block_on(async { file.current_token().await.map_err(|error| Failure::Message(error.to_string())) })?;
@@ -87,11 +87,13 @@ pub fn log_in(arguments: &LoginArguments) -> Result<ExitCode, Failure> {
     block_on(async {
         let tokens = device_flow::run(&provider).await?;
         let _lock = file.lock().await?;
-        file.write(&SavedLogin { provider, tokens: Some(tokens) })
+        file.write(&SavedCredentials { provider, tokens: Some(tokens) })
     })?;
     let location = file.0.display().to_string();
-    profiles
-        .amend(&name, &[("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (LOGIN_FILE, &location)])?;
+    profiles.amend(
+        &name,
+        &[("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (CREDENTIALS_FILE, &location)],
+    )?;
     if profiles.selected()?.is_none() {
         profiles.select(Some(&name))?;
     }
@@ -105,18 +107,18 @@ pub fn log_in(arguments: &LoginArguments) -> Result<ExitCode, Failure> {
 pub fn log_out(arguments: &ProfileArgument) -> Result<ExitCode, Failure> {
     let profiles = Profiles::locate(&variable);
     let name = arguments.name(&profiles)?;
-    match block_on(login_file(&profiles.existing(&name)?)?.log_out())? {
+    match block_on(credentials_file(&profiles.existing(&name)?)?.log_out())? {
         true => say!("Logged out of {name}."),
         false => say!("Profile {name} is not logged in."),
     }
     Ok(ExitCode::SUCCESS)
 }
 
-impl LoginArguments {
+impl LogInArguments {
     /// The profile's `security.protocol` after the login.
     fn protocol(&self, name: &str, profile: &Properties) -> Result<&'static str, Failure> {
         let present = profile.resolved("security.protocol")?.unwrap_or_default().to_ascii_uppercase();
-        if present.starts_with("SASL") && profile.get(LOGIN_FILE).is_none() {
+        if present.starts_with("SASL") && profile.get(CREDENTIALS_FILE).is_none() {
             return Err(Failure::Usage(format!(
                 "profile {name} has other credentials: create a new profile for the login"
             )));

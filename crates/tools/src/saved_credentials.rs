@@ -23,10 +23,10 @@ use crate::output::complain;
 use crate::private_file::write_private;
 
 /// The client property that names the file.
-pub(crate) const LOGIN_FILE: &str = "raftsman.login.file";
+pub(crate) const CREDENTIALS_FILE: &str = "raftsman.login.file";
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct SavedLogin {
+pub(crate) struct SavedCredentials {
     pub provider: ProviderOptions,
     /// `None` after a logout.
     pub tokens: Option<Tokens>,
@@ -113,11 +113,11 @@ impl ProviderOptions {
 }
 
 #[derive(Clone)]
-pub(crate) struct LoginFile(pub PathBuf);
+pub(crate) struct CredentialsFile(pub PathBuf);
 
-impl LoginFile {
-    pub fn beside(profile: &Path) -> LoginFile {
-        LoginFile(profile.with_extension("login"))
+impl CredentialsFile {
+    pub fn beside(profile: &Path) -> CredentialsFile {
+        CredentialsFile(profile.with_extension("login"))
     }
 
     pub fn credentials(self) -> SaslCredentials {
@@ -128,7 +128,7 @@ impl LoginFile {
         }))
     }
 
-    pub fn read(&self) -> Result<Option<SavedLogin>, Failure> {
+    pub fn read(&self) -> Result<Option<SavedCredentials>, Failure> {
         let shown = self.0.display();
         let bytes = match fs::read(&self.0) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -139,8 +139,8 @@ impl LoginFile {
             .map_err(|_| Failure::Message(format!("{shown} is corrupt: delete it, and log in again")))
     }
 
-    pub fn write(&self, login: &SavedLogin) -> Result<(), Failure> {
-        let text = serde_json::to_string(login).map_err(io::Error::from);
+    pub fn write(&self, saved: &SavedCredentials) -> Result<(), Failure> {
+        let text = serde_json::to_string(saved).map_err(io::Error::from);
         write_private(&self.0, &text.map_err(Failure::system("cannot save the login"))?)
     }
 
@@ -161,7 +161,7 @@ impl LoginFile {
         let denied = |failure: Failure| io::Error::new(ErrorKind::PermissionDenied, failure.to_string());
         let command = format!("`raftsman login --profile {}`", self.0.file_stem().unwrap_or_default().display());
         let _lock = self.lock().await.map_err(denied)?;
-        let Some(SavedLogin { provider, tokens: Some(old) }) = self.read().map_err(denied)? else {
+        let Some(SavedCredentials { provider, tokens: Some(old) }) = self.read().map_err(denied)? else {
             return Err(denied(Failure::Message(format!("you are not logged in: run {command}"))));
         };
         if now_ms() < old.renew_at_ms {
@@ -170,7 +170,7 @@ impl LoginFile {
         match provider.renew(&old).await {
             Ok(new) => {
                 let token = new.access_token.as_str().into();
-                self.write(&SavedLogin { provider, tokens: Some(new) }).map_err(denied)?;
+                self.write(&SavedCredentials { provider, tokens: Some(new) }).map_err(denied)?;
                 Ok(token)
             }
             Err(error) if error.code.is_none() && now_ms() < old.expires_at_ms => {
@@ -187,11 +187,11 @@ impl LoginFile {
     /// Deletes and revokes the tokens. Returns whether there were any.
     pub async fn log_out(&self) -> Result<bool, Failure> {
         let _lock = self.lock().await?;
-        let Some(mut login) = self.read()? else { return Ok(false) };
-        let Some(tokens) = login.tokens.take() else { return Ok(false) };
-        self.write(&login)?;
+        let Some(mut saved) = self.read()? else { return Ok(false) };
+        let Some(tokens) = saved.tokens.take() else { return Ok(false) };
+        self.write(&saved)?;
         if let Some(token) = &tokens.refresh_token {
-            login.provider.revoke(token).await.map_err(|error| {
+            saved.provider.revoke(token).await.map_err(|error| {
                 Failure::Message(format!(
                     "the tokens are deleted, but not revoked: {error}. End the session at the provider"
                 ))

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::dialog::printable;
 use crate::failure::Failure;
 use crate::output::complain;
-use crate::saved_login::{ProviderOptions, Tokens};
+use crate::saved_credentials::{ProviderOptions, Tokens};
 
 const GRANT_TYPE: &str = "urn:ietf:params:oauth:grant-type:device_code";
 const DEFAULT_INTERVAL_SECONDS: u32 = 5;
