@@ -120,8 +120,10 @@ pub(crate) async fn redrive(
     query: Query,
     body: Body,
 ) -> HandlerResult {
+    let name = query.need("name")?;
+    console.authorize(&user.caller, Operation::Read, Resource::Group(&format!("{name}{RECORD_SUFFIX}")))?;
     let Wanted { selection } = admin::parse(body).await?;
-    spawn_redrive(&console, &user, find(&user, query.need("name")?).await?, selection).await
+    spawn_redrive(&console, &user, find(&user, name).await?, selection).await
 }
 
 /// Resends a dead letter as a redrive, so that no later redrive repeats it. Returns `None` if it belongs to no queue

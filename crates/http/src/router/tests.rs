@@ -50,6 +50,10 @@ const WALK: &[(&str, &str, u16)] = &[
     // The list comes from brokers, and those of this test do not respond.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),
+    ("/queues?find=NAME", "", 502),
+    ("/queue?name=NAME", "", 403),
+    ("/failed-jobs?name=NAME", "", 403),
+    ("/redrive?name=NAME", "{}", 403),
     ("/create-topic?name=NAME", "{}", 403),
     ("/topic-settings?name=NAME", "{}", 403),
     ("/add-partitions?name=NAME", "{}", 403),
@@ -57,7 +61,6 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/delete-topic?name=NAME", "{}", 403),
     ("/reset-offsets?name=NAME", "", 403),
     ("/reset-offsets?name=NAME", "{}", 403),
-    ("/redrive?name=NAME", "{}", 403),
     ("/delete-group?name=NAME", "{}", 403),
     ("/users", "", 403),
     ("/user?name=NAME", "{}", 403),
