@@ -261,19 +261,26 @@ groups:
       # An idle group is abandoned, unless its uses within the last day span half an hour. Then its consumers may have failed.
       - record: raftsman:group:abandoned
         expr: >-
-          min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) >= 600
+          min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) >= 180
           unless max_over_time(raftsman:group:used[1d]) - min_over_time(raftsman:group:used[1d]) >= 1800
+        labels: {abandoned: "true"}
       - alert: RaftsmanConsumerBehind
-        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
+        expr: >-
+          (max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600)
+            + on (job, cluster, namespace, raftsman_cluster, consumergroup) group_left (abandoned) 0 * raftsman:group:abandoned
+          or ignoring (abandoned) max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: "{{ if $labels.abandoned }}info{{ else }}warning{{ end }}"}
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           runbook: raftsman docs RaftsmanConsumerBehind
       - alert: RaftsmanConsumerOutOfRange
-        expr: max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
+        expr: >-
+          (max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0)
+            + on (job, cluster, namespace, raftsman_cluster, consumergroup) group_left (abandoned) 0 * raftsman:group:abandoned
+          or ignoring (abandoned) max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: "{{ if $labels.abandoned }}info{{ else }}warning{{ end }}"}
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
           runbook: raftsman docs RaftsmanConsumerOutOfRange

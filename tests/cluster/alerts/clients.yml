@@ -119,7 +119,7 @@ tests:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
             exp_annotations: {summary: "kafka-0 is close to its file descriptor limit", runbook: raftsman docs RaftsmanFilesRunOut}
 
-  - name: idle groups alert, and throwaway and forgotten ones are marked as abandoned
+  - name: a failed application is a warning, but throwaway and forgotten groups are only information
     interval: 1m
     input_series:
       - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="billing"}', values: 0x40 60+60x30}
@@ -129,26 +129,20 @@ tests:
       - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="forgotten"}', values: 90000+60x70}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="forgotten", topic="orders", partition="0"}', values: 900x70}
       - {series: 'raftsman_consumergroup_offset_out_of_range{namespace="a", instance="kafka-0", consumergroup="forgotten", topic="orders", partition="0"}', values: 1x70}
-    promql_expr_test:
-      - expr: count by (consumergroup) (raftsman:group:abandoned)
-        eval_time: 70m
-        exp_samples:
-          - {labels: '{consumergroup="throwaway"}', value: 1}
-          - {labels: '{consumergroup="forgotten"}', value: 1}
     alert_rule_test:
       - eval_time: 70m
         alertname: RaftsmanConsumerOutOfRange
         exp_alerts:
-          - exp_labels: {severity: warning, namespace: a, consumergroup: forgotten, topic: orders}
+          - exp_labels: {severity: info, abandoned: "true", namespace: a, consumergroup: forgotten, topic: orders}
             exp_annotations: {summary: "The offset of group forgotten in orders is out of range, so it may have missed records: see raftsman groups describe", runbook: raftsman docs RaftsmanConsumerOutOfRange}
       - eval_time: 70m
         alertname: RaftsmanConsumerBehind
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
             exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
-          - exp_labels: {severity: warning, namespace: a, consumergroup: throwaway, topic: orders}
+          - exp_labels: {severity: info, abandoned: "true", namespace: a, consumergroup: throwaway, topic: orders}
             exp_annotations: {summary: "Consumer lag: group throwaway is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
-          - exp_labels: {severity: warning, namespace: a, consumergroup: forgotten, topic: orders}
+          - exp_labels: {severity: info, abandoned: "true", namespace: a, consumergroup: forgotten, topic: orders}
             exp_annotations: {summary: "Consumer lag: group forgotten is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
 
   - name: a budget has no room for a failover, and lag is missing
