@@ -45,7 +45,7 @@ fn update(world: &mut World, feature: &'static str, level: i16, upgrade_type: i8
 
 #[test]
 fn a_new_cluster_has_the_level_only_if_all_controllers_support_it() {
-    for (second, level, registered) in [(Some(features::supported()), 5, 2), (EARLIER_RELEASE, 0, 0), (SILENT, 0, 0)] {
+    for (second, level, registered) in [(Some(features::supported()), 6, 2), (EARLIER_RELEASE, 0, 0), (SILENT, 0, 0)] {
         let image = formed_with(second).image;
         assert_eq!((image.feature_level(RECORDS), image.controllers.len()), (level, registered));
         assert_eq!(image.feature_level(features::TRANSACTION_VERSION), 2);
@@ -56,7 +56,7 @@ fn a_new_cluster_has_the_level_only_if_all_controllers_support_it() {
 fn a_new_cluster_with_an_authorizer_has_the_level_although_a_controller_is_late() {
     let file = [("authorizer.class.name".to_owned(), "StandardAuthorizer".to_owned())].into();
     let world = World::formed_by(controllers(SILENT), ClusterSettings { file, ..ClusterSettings::default() });
-    assert_eq!(world.image.feature_level(RECORDS), 5);
+    assert_eq!(world.image.feature_level(RECORDS), 6);
 }
 
 #[test]
