@@ -41,6 +41,9 @@ const STAGGER: Duration = Duration::from_secs(2);
 const CLOSE_INTERVAL: Duration = Duration::from_millis(1);
 /// A connection is idle if it sends no request for this long after a broker was fenced.
 const IDLE_AFTER: Duration = Duration::from_millis(500);
+/// Replaces `IDLE_AFTER` after a controlled shutdown, when Metadata omits the broker at once. librdkafka looks for a new
+/// coordinator after a second, but waits until its timeout if a refresh has removed the old one before that.
+const IDLE_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
 
 /// The librdkafka connections of a broker.
 #[derive(Default)]
@@ -83,7 +86,8 @@ impl FailoverClose {
             let probes = join_all(before.difference(&current).map(|id| is_silent(*id, IDLE_AFTER)));
             let silent = probes.await;
             if !silent.is_empty() && !silent.contains(&true) && !current.is_empty() {
-                sleep_until(fenced_at + IDLE_AFTER).await;
+                let is_lost = before.difference(&current).all(|id| metadata.was_lost_within(*id, Duration::MAX));
+                sleep_until(fenced_at + if is_lost { IDLE_AFTER } else { IDLE_AFTER_SHUTDOWN }).await;
                 self.admin.notify(fenced_at).await;
             }
         }
