@@ -21,11 +21,8 @@ fn internal_topics_get_replicas_on_late_brokers_unless_their_factor_is_set() {
         });
         tools.wait_until_in_sync(topic, 1);
     }
-    cluster.nodes[1..].iter_mut().for_each(|node| node.start());
+    cluster.nodes[0].kill();
+    cluster.nodes.iter_mut().rev().for_each(|node| node.start());
     tools.wait_until_in_sync("__transaction_state", 3);
-    wait_until("two required replicas", WAIT_TIMEOUT, || {
-        let described = tools.run("kafka-topics", &["--describe", "--topic", "__transaction_state"]);
-        described.is_ok_and(|text| text.contains("min.insync.replicas=2"))
-    });
     tools.wait_for_partitions("the configured factor", "__consumer_offsets", |it| it.replicas.len() == 1);
 }

@@ -1,42 +1,31 @@
 //! Adds replicas to the internal topics that were created with lowered defaults, once the third broker has joined.
 //!
-//! Only a broker that has seen the smaller cluster does so, and only once. An operator who removes replicas is not overruled.
+//! A broker does so once after each start, and only if its configuration leaves the replication factor to the default.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use raftsman_metadata::{BrokerRegistration, MetadataImage, PartitionImage};
+use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
-use raftsman_protocol::messages::create_topics::CreatableTopic;
-use raftsman_protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use raftsman_settings::topic::MIN_INSYNC_REPLICAS;
 use raftsman_types::{BrokerId, Caller};
 use tokio::time::sleep;
 
 use super::auto_topics::{CREATE_TIMEOUT, new_topic};
-use super::forward::{Forwarded, ask};
+use super::forward::ask;
 use crate::api::BrokerState;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::{DEFAULT_REPLICATION_FACTOR, raise_defaults};
 
 const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-const TOPIC_RESOURCE: i8 = 2;
-const SET: i8 = 0;
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
-    let has_joined = |image: &MetadataImage| image.broker(state.config.node_id).is_some();
-    wait_for(&state, has_joined).await;
-    if state.metadata.load().brokers.len() < REPLICAS {
-        let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, raftsman_schemas::registry::TOPIC];
-        join_all(topics.map(|name| raise_topic(&state, name))).await;
-    }
+    let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, raftsman_schemas::registry::TOPIC];
+    join_all(topics.map(|name| raise_topic(&state, name))).await;
 }
 
 async fn raise_topic(state: &BrokerState, name: &str) {
@@ -45,24 +34,25 @@ async fn raise_topic(state: &BrokerState, name: &str) {
     if raised.replication_factor == lowered.replication_factor {
         return;
     }
-    wait_for(state, |image| candidates(image).count() >= REPLICAS).await;
+    let mut images = state.metadata.subscribe();
+    while candidates(&state.metadata.load()).count() < REPLICAS && images.changed().await.is_ok() {}
     // A request to create the topic with fewer replicas may still be in flight.
     sleep(CREATE_TIMEOUT).await;
     while let Err(cause) = add_replicas(state, name).await {
-        back_off(name, &cause).await;
-    }
-    wait_for(state, |image| partitions(image, name).all(|(_, partition)| !partition.is_moving())).await;
-    while let Err(cause) = raise_min_isr(state, &lowered, &raised).await {
-        back_off(name, &cause).await;
+        if crate::retry_log::is_new("replicating internal topics", &cause) {
+            tracing::warn!(topic = name, "cannot add replicas to an internal topic yet: {cause}");
+        }
+        sleep(RETRY_INTERVAL).await;
     }
 }
 
 async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {
     let image = state.metadata.load();
+    let Some(topic) = image.topic_by_name(name) else { return Ok(()) };
     let brokers = Vec::from_iter(candidates(&image).map(|broker| broker.id));
     let rack = |id| image.broker(id).and_then(|broker| broker.rack.clone());
-    let short = partitions(&image, name).filter(|(_, it)| it.replicas.len() < REPLICAS && !it.is_moving());
-    let partitions = Vec::from_iter(short.map(|(partition_index, partition)| {
+    let short = topic.partitions.iter().filter(|(_, it)| it.replicas.len() < REPLICAS && !it.is_moving());
+    let partitions = Vec::from_iter(short.map(|(&partition_index, partition)| {
         let replicas = extended(&partition.replicas, &brokers, partition_index as usize, rack);
         ReassignablePartition { partition_index, replicas: Some(replicas.iter().map(|id| id.0).collect()) }
     }));
@@ -73,28 +63,14 @@ async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {
         return Err(format!("only {} brokers are available", brokers.len()));
     }
     let topics = vec![ReassignableTopic { name: Str::copy_from(name), partitions }];
-    let response = send(state, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await?;
+    let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
+    let outcome = ask(state, &Caller::NODE, &request, 0, RETRY_INTERVAL).await.map_err(|error| error.to_string())?;
+    let response = outcome.map_err(|rejection| rejection.message.as_deref().unwrap_or_default().to_owned())?;
     check(response.error_code, response.error_message.as_deref())?;
     let mut results = response.responses.iter().flat_map(|topic| &topic.partitions);
     results.try_for_each(|it| check(it.error_code, it.error_message.as_deref()))?;
     tracing::info!(topic = name, "raising the replication factor to {REPLICAS}, because more brokers have joined");
     Ok(())
-}
-
-/// Keeps the setting if an operator has changed it, or has cancelled the reassignment.
-async fn raise_min_isr(state: &BrokerState, lowered: &CreatableTopic, raised: &CreatableTopic) -> Result<(), String> {
-    let key = MIN_INSYNC_REPLICAS.name();
-    let min_isr = |topic: &CreatableTopic| topic.configs.iter().find(|it| it.name.as_str() == key)?.value.clone();
-    let (image, name) = (state.metadata.load(), &raised.name);
-    let current = image.topic_setting(name, MIN_INSYNC_REPLICAS).map(|count| Str::from(count.to_string()));
-    let replicas = partitions(&image, name).map(|(_, partition)| partition.replicas.len()).min();
-    if replicas < Some(REPLICAS) || current != min_isr(lowered) || current == min_isr(raised) {
-        return Ok(());
-    }
-    let configs = vec![AlterableConfig { name: key.into(), config_operation: SET, value: min_isr(raised) }];
-    let resources = vec![AlterConfigsResource { resource_type: TOPIC_RESOURCE, resource_name: name.clone(), configs }];
-    let response = send(state, &IncrementalAlterConfigsRequest { resources, validate_only: false }).await?;
-    response.responses.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref()))
 }
 
 /// Appends brokers to `replicas`, from the least used racks. Partitions start at different brokers.
@@ -117,29 +93,8 @@ fn candidates(image: &MetadataImage) -> impl Iterator<Item = &Arc<BrokerRegistra
     image.brokers.values().filter(|broker| image.is_active(broker.id) && !image.is_cordoned(broker))
 }
 
-fn partitions<'a>(image: &'a MetadataImage, name: &str) -> impl Iterator<Item = (i32, &'a PartitionImage)> {
-    image.topic_by_name(name).into_iter().flat_map(|topic| topic.partitions.iter().map(|(index, it)| (*index, &**it)))
-}
-
-async fn wait_for(state: &BrokerState, condition: impl Fn(&MetadataImage) -> bool) {
-    let mut images = state.metadata.subscribe();
-    while !condition(&state.metadata.load()) && images.changed().await.is_ok() {}
-}
-
-async fn send<R: Forwarded>(state: &BrokerState, request: &R) -> Result<R::Response, String> {
-    let outcome = ask(state, &Caller::NODE, request, 0, RETRY_INTERVAL).await.map_err(|error| error.to_string())?;
-    outcome.map_err(|rejection| rejection.message.as_deref().unwrap_or_default().to_owned())
-}
-
 fn check(code: i16, message: Option<&str>) -> Result<(), String> {
     if code == 0 { Ok(()) } else { Err(message.map_or_else(|| format!("error code {code}"), str::to_owned)) }
-}
-
-async fn back_off(name: &str, cause: &str) {
-    if crate::retry_log::is_new("replicating internal topics", &cause) {
-        tracing::warn!(topic = name, "cannot raise the replication of an internal topic yet: {cause}");
-    }
-    sleep(RETRY_INTERVAL).await;
 }
 
 #[cfg(test)]
