@@ -133,9 +133,12 @@ async fn find_alternative<F: Future<Output = bool>>(
     let mut peers = Vec::from_iter(image.brokers.keys().copied());
     peers.retain(|id| *id != own_id && image.is_active(*id) && state.replicas.is_related_to(*id));
     peers.shuffle(&mut rand::rng());
-    // Brokers in the same rack are often cut off together.
+    // Brokers in the same rack are often cut off together, so the first probe prefers another rack.
     let rack = |id| image.broker(id).map(|broker| &broker.rack);
     peers.stable_sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
+    if let Some(others) = peers.get_mut(1..) {
+        others.shuffle(&mut rand::rng());
+    }
     for id in peers.into_iter().take(PROBES_PER_ROUND) {
         if may_have_controller(id, extend(GRACE / 2).min(2 * GRACE)).await {
             return Some(id);
