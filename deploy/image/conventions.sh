@@ -54,7 +54,7 @@ translate_conventions() {
     initial_controllers=''
     [ -n "$given" ] || return 0
     if predates_conventions 2>/dev/null; then
-        warn "ignored, because this node's data is from before 0.5.0: $given(docs/image.md names the settings to use instead)"
+        warn "ignored, because this node's data is from before 0.5.0: $given('raftsman docs image settings' names the settings to use instead)"
     else
         debezium_variables
         bitnami_quorum
@@ -69,8 +69,14 @@ keep_advertising_localhost() {
     [ -z "$file$(setting advertised.listeners ADVERTISED_LISTENERS)$(setting advertised.port ADVERTISED_PORT)$(setting host.name HOST_NAME)" ] || return 0
     case $(voters) in *,*) return ;; esac
     any has_joined "$directories" && ! any follows_conventions "$directories" && ! comes_from_kafka || return 0
-    case ,$(setting listeners LISTENERS) in
-        , | *,PLAINTEXT://:* | *,PLAINTEXT://0.0.0.0:*) fallback advertised.host.name localhost ;;
+    # advertised.host.name applies to the listener PLAINTEXT, or to the only client listener.
+    local controller clients
+    controller=$(setting controller.listener.names CONTROLLER_LISTENER_NAMES)
+    clients=$(setting listeners LISTENERS | tr , '\n' | sed "/^${controller:-CONTROLLER}:/d; s/0\.0\.0\.0//" | tr '\n' ,)
+    case ,$clients in
+        ,, | *,PLAINTEXT://:*) fallback advertised.host.name localhost ;;
+        ,*,*,) ;;
+        *://:*) fallback advertised.host.name localhost ;;
     esac
 }
 
@@ -130,6 +136,6 @@ rest_listener() {
     case $(names '^KAFKA_REST_(AUTHENTICATION_|.*EXTENSION_CLASS|.*INITIALIZOR|API_)')$listener in
         http://*:[0-9]*) fallback http.proxy.listener "$listener" ;;
         ?*) warn "KAFKA_REST_LISTENERS is read only as http://HOST:PORT without access restrictions: configure" \
-            "KAFKA_HTTP_PROXY_LISTENER instead (docs/rest-proxy.md)" ;;
+            "KAFKA_HTTP_PROXY_LISTENER instead (see 'raftsman docs rest-proxy')" ;;
     esac
 }

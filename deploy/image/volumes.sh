@@ -83,7 +83,7 @@ warn_of_unused_volume() {
     if is_on_users_volume "$data"; then return; fi
     if [ "$kind" = anonymous ]; then data="$data (anonymous volume $(volume_name))"; fi
     find_unused_volume || return 0
-    remedy="To keep it in $unused, see \"Move the data to a volume\" in docs/image.md"
+    remedy="To keep it in $unused, see \"Move the data to a volume\" in 'raftsman docs image'"
     is_usable "$unused" || remedy="User $(id -u) cannot write that volume: change its owner. $remedy"
     warn "the data in $data is lost when this container is removed, because it is not on the volume at $volume. $remedy"
 }
@@ -97,7 +97,7 @@ track_anonymous_volume() {
     if ! any has_data "$directories"; then
         [ -e "$note" ] || return 0
         fail "this node's data is on the anonymous volume $(cat "$note"), which this container does not have. To keep it in $place," \
-            "see \"Move the data to a volume\" in docs/image.md. To start empty, delete $note"
+            "see \"Move the data to a volume\" in 'raftsman docs image'. To start empty, delete $note"
     fi
     mount_of "${directories%%,*}"
     if [ "$kind" = anonymous ] && [ "$volume" = "$OWN" ]; then

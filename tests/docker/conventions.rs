@@ -109,6 +109,8 @@ fn only_an_older_node_without_an_address_keeps_advertising_localhost() {
         (".image-rules", "KAFKA_LISTENERS=PLAINTEXT://kafka:9092", false),
         (".image-rules", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092", false),
         (".image-rules", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093", false),
+        (".image-rules", "KAFKA_LISTENERS=CLIENT://0.0.0.0:9092,CONTROLLER://:9093", true),
+        (".image-rules", "A=b", true),
         (".image-rules-2", "A=b", false),
     ] {
         let container = Container::new();
