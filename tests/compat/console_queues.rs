@@ -33,6 +33,9 @@ fn a_browser_finds_a_failed_job_redrives_it_and_sees_it_finish() {
         let shown = "[...document.querySelectorAll('.facts dd')].slice(0, 5).map(it => it.innerText).join()";
         browser.wait_until(&format!("{shown} === '{ready},0,2,1,{dead}'"));
         wait_for_numbers(&side, json!({ "dead_letters": dead, "unfinished": ready + 3 }));
+        let is_dead =
+            |line: &str| line.starts_with("raftsman_share_dead_letters{") && line.ends_with(&format!(" {dead}"));
+        wait_until("the metric of dead letters", WAIT_TIMEOUT, || http::get(metrics, "/metrics").lines().any(is_dead));
         for (state, count) in [("ready", ready), ("running", 0), ("scheduled", 2), ("retrying", 1)] {
             wait_for_numbers(&side, json!({ state: count }));
             let label = format!("state=\"{state}\"");

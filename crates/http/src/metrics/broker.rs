@@ -25,13 +25,14 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &GroupCounts)
     page.value(&BROKER_STATE, state);
     requests(page, &broker.requests);
     topics(page, &broker.replicas.metrics().topics());
-    replicas(page, &broker.replicas);
+    let logs = broker.replicas.measure();
+    replicas(page, &broker.replicas, &logs);
     directories(page, &broker.replicas.directory_states());
     group_metrics(page, groups, broker.coordinator.metrics());
     for (kind, count) in broker.share.acknowledged().by_kind() {
         page.sample(&SHARE_ACKNOWLEDGEMENTS, [Label::Text(kind)], count);
     }
-    super::queues::write(page, broker);
+    super::queues::write(page, broker, &logs);
     let (sessions, partitions) = broker.fetch_sessions.size();
     page.value(&FETCH_SESSIONS, sessions);
     page.value(&FETCH_SESSION_PARTITIONS, partitions);
@@ -82,11 +83,11 @@ fn topics(page: &mut Page, topics: &[(Arc<str>, Arc<TopicTraffic>)]) {
     add(&FAILED_FETCH, |traffic| &traffic.failed_reads);
 }
 
-fn replicas(page: &mut Page, replicas: &ReplicaManager) {
-    let (assigned, measured) = (replicas.measure_assigned(), replicas.measure());
+fn replicas(page: &mut Page, replicas: &ReplicaManager, measured: &[ReplicaMeasures]) {
+    let assigned = replicas.measure_assigned();
     assignment(page, &assigned, measured.len());
     let metrics = replicas.metrics();
-    super::cleaner::write(page, metrics, &measured);
+    super::cleaner::write(page, metrics, measured);
     page.value(&ISR_SHRINKS, metrics.isr_shrinks.get());
     page.value(&ISR_EXPANDS, metrics.isr_expands.get());
     page.value(&REPLICATED_IN, metrics.replicated_in.get());
@@ -107,7 +108,7 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager) {
     add(&LOG_START, |replica| Some(replica.log_start_offset));
     add(&LOG_END, |replica| Some(replica.log_end_offset));
     add(&TOPIC_OFFSET, |replica| replica.led_until);
-    super::remote::write(page, replicas, &measured);
+    super::remote::write(page, replicas, measured);
     replicas.visit_flushes(|directory, times| {
         page.histogram(&FLUSH_TIME, [directory.display().to_string().as_str().into()], times);
     });

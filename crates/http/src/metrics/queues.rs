@@ -1,12 +1,19 @@
+use std::collections::HashMap;
+
 use raftsman_broker::api::BrokerState;
+use raftsman_metadata::ConfigResourceType;
+use raftsman_protocol::redrive::RECORD_SUFFIX;
+use raftsman_replica::ReplicaMeasures;
+use raftsman_settings::group;
 use raftsman_types::TopicIdPartition;
 
 use super::page::{Label, Page};
 use super::table::*;
 
-pub(super) fn write(page: &mut Page, broker: &BrokerState) {
+pub(super) fn write(page: &mut Page, broker: &BrokerState, logs: &[ReplicaMeasures]) {
     backlogs(page, broker);
     jobs(page, broker);
+    dead_letters(page, broker, logs);
     share_partitions(page, broker);
     page.value(&SHARE_WAITING_REMOVED, broker.share.removed_waiting_records());
     delayed_consumers(page, broker);
@@ -54,6 +61,39 @@ fn jobs(page: &mut Page, broker: &BrokerState) {
         for (state, count) in states.into_iter().filter_map(|(state, count)| Some((state, count?))) {
             let labels = [Label::Text(&group), Label::Text(&topic.name), at.partition.into(), state.into()];
             page.sample(&SHARE_JOBS, labels, count);
+        }
+    }
+}
+
+/// A queue's dead letters are the backlog of its redrive group, or the whole log before the first redrive.
+fn dead_letters(page: &mut Page, broker: &BrokerState, logs: &[ReplicaMeasures]) {
+    let image = broker.metadata.load();
+    let mut queues = HashMap::<String, Vec<&str>>::new();
+    for (name, settings) in image.configs_of(ConfigResourceType::Group) {
+        if let Some(topic) = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.set_in(settings) {
+            queues.entry(topic).or_default().push(name);
+        }
+    }
+    let backlogs = broker.share.backlogs();
+    let pending: HashMap<_, _> = backlogs
+        .iter()
+        .filter_map(|(group, at, backlog)| Some(((group.strip_suffix(RECORD_SUFFIX)?, *at), backlog.records)))
+        .collect();
+    for log in logs {
+        if let Some(&[queue]) = queues.get(&*log.topic).map(Vec::as_slice)
+            && let Some(end) = log.led_until
+            && let Some(topic) = image.topic_by_name(&log.topic)
+            && image.read_only_mirror(topic.id).is_none()
+            && broker.config.lag_groups.matches(queue)
+            && broker.config.lag_topics.matches(&log.topic)
+        {
+            let at = TopicIdPartition { topic_id: topic.id, partition: log.partition };
+            let count = pending.get(&(queue, at)).copied().unwrap_or((end - log.log_start_offset).max(0));
+            page.sample(
+                &SHARE_DEAD_LETTERS,
+                [Label::Text(queue), Label::Text(&log.topic), log.partition.into()],
+                count,
+            );
         }
     }
 }

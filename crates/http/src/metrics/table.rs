@@ -311,6 +311,9 @@ metrics! {
         SHARE_JOBS = Gauge "raftsman_share_jobs" ["group", "topic", "partition", "state"]
             "The backlog by state: `ready`, `running`, `scheduled`, `retrying` or `behind_key`. A state is absent while \
              its number is unknown.";
+        SHARE_DEAD_LETTERS = Gauge "raftsman_share_dead_letters" ["group", "topic", "partition"]
+            "Dead letters that were neither redriven nor purged. Absent if groups share the topic. It counts all \
+             dead letters while the leader has no report from the share coordinator, as just after an election.";
         SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
             "How long the first unfinished record that is due has been due, by its timestamp. 0 if no record is due, \
              and absent while unknown.";
