@@ -1,5 +1,8 @@
 //! Retention, and the commands that change a queue.
 
+use std::process::Command;
+
+use raftsman_testkit::raftsman_binary;
 use serde_json::json;
 
 use super::rig::{LATER_MS, fail_jobs, job, options, start, submit, wait_for_numbers};
@@ -44,6 +47,22 @@ fn the_commands_leave_a_topic_to_its_other_readers() {
     side.run("groups delete audit");
     assert_has(&side.run("queues delete jobs"), &["Deleted topic dlq.jobs"]);
     assert_eq!(side.records(&at("jobs", 0), false).len(), 5);
+}
+
+#[test]
+fn queues_that_share_a_dead_letter_topic_count_only_their_own() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1 --job-timeout 5m --dead-letter-topic dlq.all");
+    fail_jobs(&side, 3);
+    let create = "queues create other --dead-letter-topic dlq.all -c max.message.bytes=5000000 -b";
+    let created = Command::new(raftsman_binary()).args(create.split(' ')).arg(&side.0.servers).output().unwrap();
+    assert_has(&String::from_utf8_lossy(&created.stderr), &["raised max.message.bytes of topic dlq.all"]);
+    side.wait_for_output("queues describe other", "dlq.all");
+    assert_has(&side.run("queues list"), &["jobs jobs 0 0 3 dlq.all", "other other 0 0 0 dlq.all"]);
+    assert_has(&side.try_run("queues purge other --dead-letters --job 0:1").unwrap_err(), &["no such dead letter"]);
+    side.run("queues purge jobs --dead-letters --job 0:1");
+    assert_has(&side.run("queues purge other --dead-letters"), &["Purged 0 dead letters"]);
+    wait_for_numbers(&side, json!({ "dead_letters": 2 }));
 }
 
 #[test]

@@ -71,6 +71,57 @@ fn two_redrives_that_take_turns_repeat_nothing() {
 }
 
 #[test]
+fn redrives_with_and_without_transactions_notice_each_other() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1 --job-timeout 5m");
+    fail_jobs(&side, 10);
+    with_queue(&side, async |client, queue| {
+        let limited = |jobs| RedriveOptions { max_jobs: Some(jobs), ..Default::default() };
+        let options = RedriveOptions { without_transactions: Some("test".to_owned()), ..limited(2) };
+        let mut plain = Redrive::new(client, queue, options).await?;
+        plain.step().await?;
+        let mut killed = Redrive::new(client, queue, limited(3)).await?;
+        while killed.step().await? {}
+        // Only the journal has the killed redrive's batch.
+        side.run("groups reset jobs.redrive --to start");
+        while plain.step().await? {}
+        let mut paused = Redrive::new(client, queue, RedriveOptions::default()).await?;
+        paused.step().await?;
+        side.run("queues redrive jobs --no-transactions -n 2");
+        while paused.step().await? {}
+        Ok(())
+    });
+    assert_each_runs_once(&side, 10);
+}
+
+#[test]
+fn a_redrive_works_in_a_cluster_that_is_too_small_for_transactions() {
+    let (_cluster, side) = start(&options(1, &[("transaction.state.log.replication.factor", "3")]));
+    side.run("queues create jobs -p 1 --job-timeout 5m");
+    fail_jobs(&side, 3);
+    with_queue(&side, async |_, queue| {
+        let options = ClientOptions { api_timeout: Duration::from_secs(15), ..Default::default() };
+        let client = Client::connect(&side.0.servers, options).await?;
+        let mut run = Redrive::new(&client, queue, RedriveOptions::default()).await?;
+        while run.step().await? {}
+        assert_has(&run.tally.warnings.concat(), &["cannot create __transaction_state"]);
+        Ok(())
+    });
+    assert_each_runs_once(&side, 3);
+}
+
+#[test]
+fn a_redrive_names_the_missing_permission_on_the_dead_letters() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let (_cluster, side) = start(&options(1, &[authorizer, ("allow.everyone.if.no.acl.found", "true")]));
+    side.run("queues create jobs -p 1 --job-timeout 5m");
+    fail_jobs(&side, 1);
+    side.run("kafka-acls --add --allow-principal User:* --operation Describe --topic dlq.jobs");
+    wait_until("the ACL to apply", WAIT_TIMEOUT, || side.try_run("queues redrive jobs --dry-run").is_err());
+    assert_has(&side.try_run("queues redrive jobs").unwrap_err(), &["needs Read on the topic dlq.jobs"]);
+}
+
+#[test]
 #[ignore = "long: kills nodes"]
 fn each_job_runs_once_more_although_commands_and_brokers_are_killed() {
     const JOBS: usize = 10_000;

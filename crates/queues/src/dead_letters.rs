@@ -5,15 +5,20 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
-use raftsman_client::{Client, ClientError};
+use raftsman_client::dead_letter::Origin;
+use raftsman_client::scan::{ScanOptions, read_piece};
+use raftsman_client::{Client, ClientError, ReadRequest};
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 
 use crate::journal::Entry;
 use crate::offset_set::OffsetSet;
 use crate::{Queue, QueueError, log_ranges};
+
+const COUNT_READ_BYTES: i32 = 256 << 10;
 
 /// Offsets in the partitions of a dead-letter topic.
 pub type Selection = BTreeMap<i32, Range<i64>>;
@@ -86,6 +91,44 @@ impl DeadLetters {
         self.pending(selection).iter().map(|(_, offsets)| offsets.end - offsets.start).sum()
     }
 
+    /// Like [`count`](Self::count), without the dead letters of other queues. Those that it cannot read with
+    /// `max_reads` requests, or may not read, count as the queue's.
+    pub async fn count_own(
+        &self,
+        client: &Client,
+        queue: &Queue,
+        selection: Option<&Selection>,
+        max_reads: usize,
+    ) -> Result<i64, ClientError> {
+        let mut count = self.count(selection);
+        let mut reads = 0..max_reads;
+        for (at, mut offsets) in self.pending(selection) {
+            while !offsets.is_empty() && reads.next().is_some() {
+                let from = offsets.start;
+                let request =
+                    ReadRequest { from, max_bytes: COUNT_READ_BYTES, max_wait: Duration::ZERO, read_committed: true };
+                let piece = match read_piece(client, &at, request, ScanOptions::default().max_loading).await {
+                    Err(error)
+                        if matches!(
+                            error.code(),
+                            Some(ErrorCode::TopicAuthorizationFailed | ErrorCode::OffsetOutOfRange)
+                        ) =>
+                    {
+                        return Ok(count);
+                    }
+                    Ok(piece) if piece.next <= from => break,
+                    piece => piece?,
+                };
+                let letters = piece.records.iter().filter(|(letter, _)| offsets.contains(&letter.offset));
+                let groups = letters.filter_map(|(letter, _)| Origin::of(letter)?.share_group);
+                let own = groups.filter(|group| *group == queue.name).count();
+                offsets.start = piece.next.min(offsets.end);
+                count -= offsets.start - from - own as i64;
+            }
+        }
+        Ok(count)
+    }
+
     /// Records dead letters as handled without redriving them.
     pub async fn purge(&mut self, client: &Client, selection: Option<&Selection>) -> Result<(), ClientError> {
         for (at, offsets) in self.pending(selection) {
@@ -107,9 +150,25 @@ impl DeadLetters {
         }))
     }
 
+    /// Whether somebody else has committed a batch, which the record may still lack. Waits for an open transaction.
+    pub(crate) async fn is_behind_journal(&self, client: &Client, queue: &Queue) -> Result<bool, ClientError> {
+        if !self.may_read_journal {
+            return Ok(false);
+        }
+        Ok(client.offsets_with_metadata(&queue.journal_group(), true).await?.iter().any(|(at, (_, text))| {
+            let Range { start, end } = Entry::decode(text).unwrap_or_default().batch;
+            self.partitions.get(at).is_some_and(|own| own.handled.gaps(start..end.min(own.end)).next().is_some())
+        }))
+    }
+
     pub(crate) async fn store_all(&mut self, client: &Client) -> Result<(), ClientError> {
         for at in Vec::from_iter(self.partitions.keys().cloned()) {
-            self.store(client, &at).await?;
+            // Brokers create the group only for a topic that the user may read.
+            if unless(ErrorCode::GroupIdNotFound, self.store(client, &at).await)?.is_none() {
+                let message =
+                    format!("cannot create the group {}, which needs Read on the topic {}", self.group, at.topic);
+                return Err(ClientError::Server { code: ErrorCode::TopicAuthorizationFailed, message });
+            }
         }
         Ok(())
     }

@@ -83,6 +83,10 @@ impl Queue {
     }
 }
 
+pub fn default_dead_letter_topic(queue: &str) -> String {
+    format!("dlq.{queue}")
+}
+
 pub fn resource(kind: ResourceKind, name: &str) -> ConfigResource {
     ConfigResource { kind, name: name.to_owned() }
 }

@@ -8,10 +8,11 @@ use raftsman_client::{Client, ClientError, ConfigEntry, ConfigSource, Jobs};
 use raftsman_protocol::redrive::RECORD_SUFFIX;
 use serde_json::{Value, json};
 
-use crate::queue::{partitions, ranges_of};
+use crate::queue::{default_dead_letter_topic, partitions, ranges_of};
 use crate::{DeadLetters, Queue, QueueError};
 
 const MAX_CONCURRENT_QUEUES: usize = 16;
+const MAX_DEAD_LETTER_READS: usize = 8;
 
 /// JSON in which unknown numbers are null, and why they are unknown.
 #[derive(Debug, Default)]
@@ -103,12 +104,19 @@ async fn summarize(client: &Client, queue: &Queue) -> Status {
         problems.push(format!("the unfinished jobs of {name} are unknown; see `raftsman health`"));
     }
     if queue.dead_letter_topic().is_some() {
-        match DeadLetters::load(client, queue).await {
-            Ok(letters) => json["dead_letters"] = letters.count(None).into(),
+        match count_dead_letters(client, queue).await {
+            Ok(count) => json["dead_letters"] = count.into(),
             Err(why) => problems.push(format!("the dead letters of {name} are unknown: {why}")),
         }
     }
     Status { json, problems }
+}
+
+/// Reads the dead letters only if their topic's name suggests that it is shared.
+async fn count_dead_letters(client: &Client, queue: &Queue) -> Result<i64, QueueError> {
+    let is_own = queue.dead_letter_topic() == Some(&default_dead_letter_topic(&queue.name));
+    let max_reads = if is_own { 0 } else { MAX_DEAD_LETTER_READS };
+    Ok(DeadLetters::load(client, queue).await?.count_own(client, queue, None, max_reads).await?)
 }
 
 fn count_jobs(queue: &Queue, unread: Option<i64>) -> Value {

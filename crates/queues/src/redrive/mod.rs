@@ -17,9 +17,9 @@ use raftsman_settings::group;
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use crate::journal::Entry;
-use crate::{DeadLetters, Queue, QueueError, Selection, value};
+use crate::{DeadLetters, Queue, QueueError, Selection, existing_topic, value};
 use reader::{Batch, Reader};
-use writer::{JournalWriter, Writer};
+use writer::{JournalWriter, Outcome, Writer};
 
 const MAX_TRANSACTION_JOBS: usize = 20_000;
 /// The size of a batch without a transaction. It is random, so that two redrives that start together store different
@@ -29,6 +29,7 @@ const PLAIN_BATCH_JOBS: Range<usize> = 50..101;
 const QUIET_MS: Range<u64> = 1_500..4_000;
 /// Failed transactions in a row, while nobody makes progress.
 const MAX_FAILURES: usize = 8;
+const TRANSACTION_STATE_TOPIC: &str = "__transaction_state";
 
 #[derive(Debug, Default)]
 pub struct RedriveOptions {
@@ -141,7 +142,7 @@ impl<'a> Redrive<'a> {
             for (at, partition) in &self.letters.partitions {
                 if partition.is_journaled {
                     let entry = Entry { batch: 0..0, copy: partition.handled.ranges().to_vec() };
-                    match writer.commit(at, entry, Vec::new()).await {
+                    match writer.commit(&self.letters, at, entry, Vec::new()).await {
                         // The record is complete, and the next redrive empties the journal.
                         Err(error) if is_interruption(&error) || is_denial(&error) => break,
                         committed => committed?,
@@ -174,6 +175,13 @@ impl<'a> Redrive<'a> {
             match JournalWriter::start(self.client, self.queue).await {
                 Ok(writer) => Writer::Transactional(Box::new(writer)),
                 Err(error) => {
+                    if !is_denial(&error)
+                        && matches!(existing_topic(self.client, TRANSACTION_STATE_TOPIC).await, Ok(None))
+                    {
+                        self.options.without_transactions =
+                            Some(format!("the cluster cannot create {TRANSACTION_STATE_TOPIC}"));
+                        return Ok(());
+                    }
                     let remedy = "`raftsman queues redrive --no-transactions` needs none";
                     let failed = |why| QueueError::Message(format!("cannot start a transaction: {why}; {remedy}"));
                     return self.recover(error, 0).map_err(failed);
@@ -194,6 +202,10 @@ impl<'a> Redrive<'a> {
         };
         let Batch { at, offsets, jobs, skipped } =
             self.reader.read(self.client, self.queue, at, offsets, size.min(allowed)).await?;
+        if self.is_overtaken().await? {
+            self.give_way();
+            return Ok(());
+        }
         let count = jobs.len();
         let mut failed = Vec::new();
         match &mut self.writer {
@@ -201,17 +213,17 @@ impl<'a> Redrive<'a> {
                 let first = jobs.first().map_or(offsets.start, |(offset, _)| *offset);
                 let entry =
                     Entry { batch: offsets.clone(), copy: self.letters.partition(&at).handled.ranges().to_vec() };
-                match writer.commit(&at, entry, jobs).await {
-                    Ok(last) => self.tally.last = last.or(self.tally.last),
+                match writer.commit(&self.letters, &at, entry, jobs).await {
+                    Ok(Outcome::Committed(last)) => self.tally.last = last.or(self.tally.last),
+                    Ok(Outcome::Overtaken) => {
+                        self.give_way();
+                        return Ok(());
+                    }
                     Err(error) => return self.recover(error, count).map_err(|why| stopped(&at, first, why)),
                 }
                 self.letters.partition(&at).is_journaled = true;
             }
             Some(Writer::Plain(producer)) => {
-                if self.letters.is_outdated(self.client).await? {
-                    self.give_way();
-                    return Ok(());
-                }
                 for (offset, outcome) in writer::send(producer, jobs).await {
                     match outcome {
                         Ok(acked) => self.tally.last = Some(acked),
@@ -242,6 +254,12 @@ impl<'a> Redrive<'a> {
             self.give_way();
         }
         failed.into_iter().next().map_or(Ok(()), |(offset, why)| Err(stopped(&at, offset, why)))
+    }
+
+    async fn is_overtaken(&self) -> Result<bool, ClientError> {
+        let is_plain = matches!(self.writer, Some(Writer::Plain(_)));
+        Ok(is_plain && self.letters.is_behind_journal(self.client, self.queue).await?
+            || !self.options.is_dry_run && self.letters.is_outdated(self.client).await?)
     }
 
     fn give_way(&mut self) {

@@ -8,8 +8,8 @@ use raftsman_client::{
 };
 use raftsman_types::TopicPartition;
 
-use crate::Queue;
 use crate::journal::Entry;
+use crate::{DeadLetters, Queue};
 
 /// The open transaction of a killed redrive holds back later jobs for this long.
 const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -45,7 +45,15 @@ pub(super) async fn send(
     outcomes
 }
 
+pub(super) enum Outcome {
+    /// Has the position of the last job.
+    Committed(Option<Acked>),
+    /// Somebody else has added to the record, so the jobs may be redriven or purged already.
+    Overtaken,
+}
+
 pub(super) struct JournalWriter {
+    client: Client,
     producer: TransactionalProducer,
     journal: GroupMetadata,
 }
@@ -64,35 +72,41 @@ impl JournalWriter {
             member_id: String::new(),
             instance_id: None,
         };
-        Ok(JournalWriter { producer: TransactionalProducer::start(client.clone(), options).await?, journal })
+        let producer = TransactionalProducer::start(client.clone(), options).await?;
+        Ok(JournalWriter { client: client.clone(), producer, journal })
     }
 
-    /// Writes the jobs and the journal's entry atomically. Returns the position of the last job.
+    /// Writes the jobs and the journal's entry atomically. Fencing does not stop a redrive without transactions, so
+    /// this compares `letters` with the record as late as possible.
     pub async fn commit(
         &mut self,
+        letters: &DeadLetters,
         at: &TopicPartition,
         entry: Entry,
         jobs: Vec<(i64, ProducerRecord)>,
-    ) -> Result<Option<Acked>, ClientError> {
+    ) -> Result<Outcome, ClientError> {
         let mut transaction = self.producer.begin().await?;
         let mut last = None;
-        let sent = async {
+        let is_overtaken = async {
             transaction.send_offsets_with_metadata(&self.journal, &[(at.clone(), -1)].into(), &entry.encode()).await?;
+            let mut delivery = None;
             for (_, job) in jobs {
-                last = Some(transaction.send(job).await?);
+                delivery = Some(transaction.send(job).await?);
             }
-            Ok(())
+            let Some(delivery) = delivery else { return Ok(false) };
+            last = Some(delivery.await);
+            letters.is_outdated(&self.client).await
         };
-        if let Err(error) = sent.await {
+        let is_overtaken = is_overtaken.await;
+        if !matches!(is_overtaken, Ok(false)) {
             // If the abort fails too, the transaction times out.
             let _ = transaction.abort().await;
-            return Err(error);
+            return is_overtaken.map(|_| Outcome::Overtaken);
         }
-        match (transaction.commit().await, last) {
-            (Err(ClientError::Aborted { cause }), _) => Err(*cause),
-            (Err(error), _) => Err(error),
-            (Ok(()), Some(delivery)) => delivery.await.map(Some),
-            (Ok(()), None) => Ok(None),
+        match transaction.commit().await {
+            Err(ClientError::Aborted { cause }) => Err(*cause),
+            Err(error) => Err(error),
+            Ok(()) => last.transpose().map(Outcome::Committed),
         }
     }
 }

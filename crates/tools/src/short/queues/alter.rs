@@ -96,7 +96,7 @@ pub async fn alter(client: &Client, arguments: &Alter, format: Format) -> Result
         if let Some(letters) =
             queue.dead_letter_topic().filter(|_| of_topics.contains_key(topic::MAX_MESSAGE_BYTES.name()))
         {
-            fit_dead_letters(client, &changes.topic, letters).await?;
+            fit_dead_letters(client, &changes.topic, letters, true).await?;
         }
     }
     format.done("Altered", "queue", name);

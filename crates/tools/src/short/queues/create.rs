@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use raftsman_client::{Client, ClientError, ConfigChange, NewTopic, ResourceKind};
-use raftsman_queues::{Queue, existing_topic, resource};
+use raftsman_queues::{Queue, default_dead_letter_topic, existing_topic, resource};
 use raftsman_settings::{group, node, topic};
 use raftsman_types::{CollectMap, ErrorCode};
 
-use super::lookup::{default_dead_letter_topic, load};
+use super::lookup::load;
 use super::topic_changes::{TopicChanges, job_settings};
 use crate::dialog::Format;
 use crate::failure::Failure;
@@ -249,7 +249,7 @@ async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]
     let [jobs, letters] = topics.each_ref().map(|(topic, _)| topic.name.as_str());
     let mut ranges = LogRanges::ask(client, find_partitions(client, jobs, &[]).await?).await?;
     ranges.check_complete()?;
-    fit_dead_letters(client, jobs, letters).await?;
+    fit_dead_letters(client, jobs, letters, topics[1].1).await?;
     // The offsets make the backlog known before the first worker. Running workers set them automatically.
     if let Some(group) = &queue.group {
         if ranges.starts.iter().any(|(at, start)| group.committed.get(at).is_some_and(|it| it.offset > *start)) {
@@ -267,7 +267,12 @@ async fn complete(client: &Client, queue: &Queue, topics: &[(NewTopic, bool); 2]
 }
 
 /// Lets the dead-letter topic accept the largest job.
-pub async fn fit_dead_letters(client: &Client, jobs: &str, letters: &str) -> Result<(), Failure> {
+pub async fn fit_dead_letters(
+    client: &Client,
+    jobs: &str,
+    letters: &str,
+    may_have_readers: bool,
+) -> Result<(), Failure> {
     let setting = topic::MAX_MESSAGE_BYTES.name();
     let limits = client.topic_config(&[jobs, letters], setting).await?;
     let limit = |topic: &str| limits.get(topic)?.parse::<i32>().ok();
@@ -275,6 +280,9 @@ pub async fn fit_dead_letters(client: &Client, jobs: &str, letters: &str) -> Res
     if let Some(bytes) = needed.filter(|_| needed > limit(letters)) {
         let change = ConfigChange::Set(setting.to_owned(), bytes.to_string());
         client.alter_configs(&resource(ResourceKind::Topic, letters), &[change]).await?;
+        if may_have_readers {
+            complain!("WARN raised {setting} of topic {letters} to {bytes}, so that it accepts every failed job");
+        }
     }
     Ok(())
 }

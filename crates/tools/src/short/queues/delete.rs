@@ -3,11 +3,11 @@
 use clap::Args;
 use raftsman_client::any_group::Kind;
 use raftsman_client::{Client, ConfigChange, ConfigSource, ResourceKind};
-use raftsman_queues::{Queue, Status, existing_topic, resource, value};
+use raftsman_queues::{Queue, Status, default_dead_letter_topic, existing_topic, resource, value};
 use raftsman_settings::{group, topic};
 use raftsman_types::ErrorCode;
 
-use super::lookup::{default_dead_letter_topic, find, other_users};
+use super::lookup::{find, other_users};
 use crate::dialog::{Format, confirm, printable};
 use crate::failure::Failure;
 use crate::output::complain;

@@ -28,10 +28,6 @@ pub async fn load(client: &Client, name: &str) -> Result<Queue, Failure> {
     Ok(Queue::of(client, name, group).await?)
 }
 
-pub fn default_dead_letter_topic(queue: &str) -> String {
-    format!("dlq.{queue}")
-}
-
 /// Parses the position of one dead letter.
 pub fn one_job(text: &str) -> Result<Selection, String> {
     let (partition, offset) = text.split_once(':').unwrap_or(("0", text));

@@ -11,6 +11,9 @@ use crate::failure::Failure;
 use crate::output::{count, say};
 use crate::short::group_lookup::check_inactive;
 
+/// Bounds the wait for the question if there are very many dead letters.
+const MAX_COUNT_READS: usize = 400;
+
 #[derive(Debug, Args)]
 #[command(
     after_help = "Unfinished jobs include those that are scheduled or wait for a retry. Stop the workers before you
@@ -46,7 +49,7 @@ pub async fn purge(client: &Client, arguments: &Purge, servers: &str, format: Fo
     let ask = |jobs| confirm(arguments.yes, &format!("Discard {} in {servers}", arguments.describe(jobs)));
     let jobs = if arguments.dead_letters {
         let mut letters = DeadLetters::load(client, &queue).await?;
-        let jobs = letters.count(arguments.job.as_ref());
+        let jobs = letters.count_own(client, &queue, arguments.job.as_ref(), MAX_COUNT_READS).await?;
         if jobs == 0 && arguments.job.is_some() {
             return Err(no_such_job());
         }
