@@ -29,22 +29,18 @@ fn a_browser_finds_a_failed_job_redrives_it_and_sees_it_finish() {
     work(&side, 1, "--reject");
     submit(&side, [job(LATER_MS), job(LATER_MS), job(0)]);
     work(&side, 1, "--release");
+    let wait_for_metric = |name: &str, label: &str, count: i64| {
+        let is_sample = |it: &str| it.starts_with(name) && it.contains(label) && it.ends_with(&format!(" {count}"));
+        wait_until(label, WAIT_TIMEOUT, || http::get(metrics, "/metrics").lines().any(is_sample));
+    };
     let all_agree = |browser: &mut Browser, ready: i64, dead: i64| {
         let shown = "[...document.querySelectorAll('.facts dd')].slice(0, 5).map(it => it.innerText).join()";
         browser.wait_until(&format!("{shown} === '{ready},0,2,1,{dead}'"));
         wait_for_numbers(&side, json!({ "dead_letters": dead, "unfinished": ready + 3 }));
-        let is_dead =
-            |line: &str| line.starts_with("raftsman_share_dead_letters{") && line.ends_with(&format!(" {dead}"));
-        wait_until("the metric of dead letters", WAIT_TIMEOUT, || http::get(metrics, "/metrics").lines().any(is_dead));
+        wait_for_metric("raftsman_share_dead_letters{", "group=\"jobs\"", dead);
         for (state, count) in [("ready", ready), ("running", 0), ("scheduled", 2), ("retrying", 1)] {
             wait_for_numbers(&side, json!({ state: count }));
-            let label = format!("state=\"{state}\"");
-            let is_sample = |line: &str| {
-                line.starts_with("raftsman_share_jobs{")
-                    && line.contains(&label)
-                    && line.ends_with(&format!(" {count}"))
-            };
-            wait_until(&label, WAIT_TIMEOUT, || http::get(metrics, "/metrics").lines().any(is_sample));
+            wait_for_metric("raftsman_share_jobs{", &format!("state=\"{state}\""), count);
         }
     };
 
