@@ -170,7 +170,7 @@ impl<'a> Redrive<'a> {
             self.tally.warnings.push(format!(
                 "without transactions, a killed or concurrent redrive can repeat up to {most} jobs: {why}"
             ));
-            Writer::Plain(Producer::new(self.client.clone(), writer::producer_options(self.client)))
+            Writer::Plain(Box::new(Producer::new(self.client.clone(), writer::producer_options(self.client))))
         } else {
             match JournalWriter::start(self.client, self.queue).await {
                 Ok(writer) => Writer::Transactional(Box::new(writer)),

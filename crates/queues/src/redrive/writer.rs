@@ -17,7 +17,7 @@ const BATCH_BYTES: usize = 512 << 10;
 
 pub(super) enum Writer {
     DryRun,
-    Plain(Producer),
+    Plain(Box<Producer>),
     Transactional(Box<JournalWriter>),
 }
 
