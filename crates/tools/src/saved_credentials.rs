@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use raftsman_net::runtime::boxed;
 use raftsman_net::{OidcError, OidcProvider, SaslCredentials};
@@ -17,6 +17,7 @@ use raftsman_settings::node;
 use raftsman_types::WallTime;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::time::timeout;
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -24,6 +25,11 @@ use crate::private_file::write_private;
 
 /// The client property that names the file.
 pub(crate) const CREDENTIALS_FILE: &str = "raftsman.login.file";
+/// A command waits for its renewal, because exiting would lose the new refresh token. So an earlier renewal would let
+/// a stalled provider block a token that is still good.
+const RENEWAL_MARGIN_MS: i64 = 30_000;
+/// Shorter than a connection's timeout, whose message names only the broker.
+const SLOW_RENEWAL: Duration = Duration::from_secs(2);
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SavedCredentials {
@@ -69,7 +75,7 @@ impl Tokens {
         Ok(Tokens {
             access_token: token.text.to_string(),
             refresh_token: fields["refresh_token"].as_str().map(str::to_owned),
-            renew_at_ms: now.saturating_add(lifetime_ms / 4 * 3),
+            renew_at_ms: now.saturating_add(lifetime_ms - RENEWAL_MARGIN_MS.min(lifetime_ms / 4)),
             expires_at_ms: now.saturating_add(lifetime_ms),
         })
     }
@@ -98,6 +104,15 @@ impl ProviderOptions {
         let mut new = Tokens::read(&response)?;
         new.refresh_token.get_or_insert_with(|| token.to_owned());
         Ok(new)
+    }
+
+    async fn renew_with_notice(&self, old: &Tokens) -> Result<Tokens, OidcError> {
+        let mut renewal = Box::pin(self.renew(old));
+        if let Ok(result) = timeout(SLOW_RENEWAL, &mut renewal).await {
+            return result;
+        }
+        complain!("Waiting for the identity provider {} to renew the login", self.issuer);
+        renewal.await
     }
 
     /// RFC 7009.
@@ -167,7 +182,7 @@ impl CredentialsFile {
         if now_ms() < old.renew_at_ms {
             return Ok(old.access_token.into());
         }
-        match provider.renew(&old).await {
+        match provider.renew_with_notice(&old).await {
             Ok(new) => {
                 let token = new.access_token.as_str().into();
                 self.write(&SavedCredentials { provider, tokens: Some(new) }).map_err(denied)?;

@@ -191,9 +191,17 @@ fn after_the_device_flow_commands_need_no_flags_and_renew_the_token_once() {
     let path = company.home.path().join("raftsman/profiles/work.login");
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let mut saved: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    let [renewal, expiry] = ["renew_at_ms", "expires_at_ms"].map(|key| saved["tokens"][key].as_i64().unwrap());
+    assert_eq!(expiry - renewal, 30_000, "until then, commands do not depend on the provider");
     saved["tokens"]["renew_at_ms"] = 0.into();
     saved["tokens"]["access_token"] = "outdated".into();
     std::fs::write(&path, saved.to_string()).unwrap();
+    company.set(&json!({ "isStalled": true }));
+    let mut stalled = start("login --print-token");
+    stalled
+        .wait_for("the cause", WAIT_TIMEOUT, |text| text.contains("Waiting for the identity provider").then_some(()));
+    drop(stalled);
+    company.set(&json!({ "isStalled": false }));
     for listed in ["topics list"; 4].map(start).map(finish).map(Result::unwrap) {
         assert!(listed.contains("orders") && !listed.contains("salaries") && !listed.contains("WARN"), "{listed}");
     }

@@ -168,9 +168,12 @@ impl Properties {
 
     /// Exempts the keys of the schema registry's client from the warning about unused keys.
     pub fn ignore_registry_keys(&self) {
-        let keys = self.values.keys().filter(|key| {
-            ["schema.registry.", "basic.auth.", "bearer.auth.credentials."].iter().any(|it| key.starts_with(it))
-        });
+        self.ignore_prefixes(&["schema.registry.", "basic.auth.", "bearer.auth.credentials."]);
+    }
+
+    /// Exempts the keys with these prefixes from the warning about unused keys.
+    pub(crate) fn ignore_prefixes(&self, prefixes: &[&str]) {
+        let keys = self.values.keys().filter(|key| prefixes.iter().any(|it| key.starts_with(it)));
         self.asked.borrow_mut().extend(keys.cloned());
     }
 

@@ -228,6 +228,7 @@ fn token_source(properties: &Properties, url: &str) -> Result<Option<SaslCredent
     if !is_requested || !is("sasl.mechanism", "OAUTHBEARER") {
         return Ok(None);
     }
+    properties.ignore_prefixes(&["sasl.", "security.protocol"]);
     Ok(ClientProperties::of(properties.values().clone())?.security()?.auth().cloned())
 }
 
