@@ -32,6 +32,7 @@ pub struct Nodes {
 struct Listeners {
     advertised: String,
     unauthenticated: String,
+    has_groups_claim: Option<bool>,
     /// Whether the user lacks the permission to read them.
     is_denied: bool,
 }
@@ -58,10 +59,12 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         );
     }
     let mut responsive = BTreeSet::new();
+    let mut claims = Vec::new();
     for (id, probed) in brokers().map(|broker| broker.node_id).zip(of_brokers) {
         match probed {
             Ok(None) => {}
-            Ok(Some(Listeners { advertised, unauthenticated, .. })) => {
+            Ok(Some(Listeners { advertised, unauthenticated, has_groups_claim, .. })) => {
+                claims.extend(has_groups_claim.map(|has_claim| (id, has_claim)));
                 responsive.insert(id);
                 for entry in explicit_entries(&advertised) {
                     let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
@@ -74,6 +77,7 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
             Err(problem) => problems.push(problem),
         }
     }
+    warnings.extend(groups_warning(&claims));
     let shared = shared_addresses(&addresses);
     let shared_loopback = shared_addresses(&loopback).into_iter().filter(|line| !shared.contains(line)).collect();
     Nodes {
@@ -82,6 +86,19 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         warnings,
         responsive,
     }
+}
+
+/// Warns if only some brokers have a groups claim.
+fn groups_warning(claims: &[(i32, bool)]) -> Option<String> {
+    let without = Vec::from_iter(claims.iter().filter(|(_, has_claim)| !has_claim).map(|(id, _)| id));
+    (!without.is_empty() && without.len() < claims.len()).then(|| {
+        format!(
+            "Warning: a group's DENY may have no effect on these brokers: {}. Set {} on all nodes, with release 0.5.0 \
+             or later",
+            listed(&without, 10),
+            node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME
+        )
+    })
 }
 
 /// Whether the address accepts a TCP connection from this machine.
@@ -110,12 +127,14 @@ async fn probe(
     let settings = async {
         let [advertised, unauthenticated] = [node::ADVERTISED_LISTENERS, node::UNAUTHENTICATED_LISTENERS]
             .map(|key| client.broker_config(id, key.name()));
-        tokio::try_join!(advertised, unauthenticated)
+        let groups_claim = client.broker_config(id, node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name());
+        tokio::try_join!(advertised, unauthenticated, groups_claim)
     };
     match timeout(options.request_timeout, settings).await {
-        Ok(Ok((advertised, unauthenticated))) => Ok(Some(Listeners {
+        Ok(Ok((advertised, unauthenticated, groups_claim))) => Ok(Some(Listeners {
             advertised: advertised.unwrap_or_default(),
             unauthenticated: unauthenticated.unwrap_or_default(),
+            has_groups_claim: Some(groups_claim.is_some_and(|name| !name.is_empty())),
             is_denied: false,
         })),
         Ok(Err(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {

@@ -1,4 +1,6 @@
 //! Checks the bearer tokens (RFC 6750) that are sent to an HTTP listener, by the rules of the broker's listeners.
+//!
+//! The groups claim turns this on. Without it, an upgrade would admit new clients, and a group's DENY could be missed.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -40,18 +42,24 @@ impl BearerTokens {
         BearerTokens { listeners: servers.filter(|it| it.takes_signed_tokens()).collect(), cache: Mutex::default() }
     }
 
-    /// Whether no listener accepts signed tokens.
-    pub fn is_empty(&self) -> bool {
-        self.listeners.is_empty()
+    /// Whether every token is rejected.
+    pub fn is_off(&self) -> bool {
+        !self.listeners.iter().any(|listener| listener.has_groups_claim())
     }
 
     /// `None` if the request has no token, or if no listener accepts any.
     pub fn identify(&self, caller: &Caller, headers: &HeaderMap, image: &MetadataImage) -> Option<Outcome> {
         let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
-        (scheme.eq_ignore_ascii_case("Bearer") && !self.is_empty()).then(|| self.admit(caller, token.trim(), image))
+        (scheme.eq_ignore_ascii_case("Bearer") && !self.listeners.is_empty())
+            .then(|| self.admit(caller, token.trim(), image))
     }
 
     fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
+        if self.is_off() {
+            let why = "bearer tokens are off: set sasl.oauthbearer.groups.claim.name on all nodes, even if the tokens \
+                       have no groups";
+            return Err((StatusCode::UNAUTHORIZED, why));
+        }
         let identity = self.check(caller, token).map_err(|rejection| match rejection {
             TokenRejection::Invalid => {
                 (StatusCode::UNAUTHORIZED, "the bearer token is invalid or has expired: the node's log has the cause")

@@ -119,6 +119,13 @@ impl NodeSecurity {
         let has_groups = servers().any(|server| server.has_groups_claim())
             || self.single_sign_on.as_ref().is_some_and(|it| it.rules.groups_claim.is_some())
             || config.settings.text(node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME).is_some_and(|name| !name.is_empty());
+        for (name, listener) in &self.listeners {
+            if has_groups && listener.sasl.as_ref().is_some_and(|it| it.takes_signed_tokens() && !it.has_groups_claim())
+            {
+                let why = format!("this node uses groups, but the listener {name} would ignore their DENY ACLs");
+                return Err(ConfigError::Missing { key: node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name(), why });
+            }
+        }
         servers().for_each(|server| server.use_node_facts(names.clone(), has_groups));
         Ok(())
     }

@@ -7,13 +7,16 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use raftsman_protocol::{Message, Reader, Writer};
 use raftsman_testkit::{
-    Need, ProcessCluster, RELEASES, Tools, WAIT_TIMEOUT, http, released_binary, require, wait_until, wait_until_some,
+    Need, ProcessCluster, RELEASES, RunningCommand, Tools, WAIT_TIMEOUT, http, released_binary, require, wait_until,
+    wait_until_some,
 };
 use serde_json::{Value, json};
 
 use super::rig::{CONSOLE, PROXY, REGISTRY, add_acls, address, ask, json_of, many_groups, prepare};
 use crate::cluster::wire::{connect, frame, read_response};
 use crate::security::token_issuer::TokenIssuer;
+
+const CLAIM: &str = "sasl.oauthbearer.groups.claim.name";
 
 /// A topic, its ACLs, and whether ann may use it as a member of `staff` and `a;User:admin`.
 const TABLE: [(&str, &str, bool); 9] = [
@@ -115,6 +118,53 @@ fn group_acls_give_the_same_results_on_all_five_paths() {
         wait_until(words[0], WAIT_TIMEOUT, || has_line(&words));
     }
     assert!(!has_line(&[&token[..40]]));
+}
+
+#[test]
+fn a_node_whose_listener_would_ignore_its_groups_does_not_start() {
+    let mut rig = Rig::prepare(1);
+    let node = rig.cluster.node(1);
+    node.unset(CLAIM);
+    let url = format!("https://{}", node.free_address());
+    for key in ["url", "oidc.issuer", "oidc.client.id", "oidc.client.secret", "oidc.groups.claim.name"] {
+        node.set(&format!("console.{key}"), &url);
+    }
+    let output = node.start_expecting_failure();
+    assert!(output.contains(CLAIM) && output.contains("PLAINTEXT would ignore"), "{output}");
+}
+
+#[test]
+fn a_broker_without_the_claim_rejects_bearer_tokens_and_is_reported() {
+    let mut rig = Rig::prepare(2);
+    rig.cluster.node(1).unset(CLAIM);
+    rig.cluster.start_nodes();
+    let token = rig.issuer.token("admin");
+    for (listener, path) in [(CONSOLE, "/api/topics"), (REGISTRY, "/subjects"), (PROXY, "/topics")] {
+        let send = || Some(rig.ask(listener, path, &token, &Value::Null)).filter(|it| it.status < 500);
+        let response = wait_until_some(path, WAIT_TIMEOUT, send);
+        assert!(response.status == 401 && response.body.contains(CLAIM), "{response:?}");
+    }
+    // This also writes the properties file.
+    rig.run(&token, "topics list").unwrap();
+    let file = rig.files.path().join("client.properties").display().to_string();
+    let output_of = |line: &str| {
+        let words = Vec::from_iter(line.split(' ').chain(["--command-config", &file]));
+        let mut command = RunningCommand::start(&words, |_| {});
+        (command.wait(WAIT_TIMEOUT).success(), command.output())
+    };
+    for line in ["health", "kafka-acls --add --deny-principal Group:guests --topic orders"] {
+        let line = format!("{line} --bootstrap-server {}", rig.cluster.bootstrap_servers());
+        wait_until(
+            &line,
+            WAIT_TIMEOUT,
+            || matches!(output_of(&line), (true, text) if text.contains("brokers: 1. Set")),
+        );
+    }
+    let mut properties = std::fs::OpenOptions::new().append(true).open(&file).unwrap();
+    properties.write_all(b"\nbearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT").unwrap();
+    let line = format!("schemas list --registry http://{}", address(&rig.cluster.nodes[1], REGISTRY));
+    let (_, text) = wait_until_some(&line, WAIT_TIMEOUT, || Some(output_of(&line)).filter(|(is_ok, _)| *is_ok));
+    assert!(!text.contains("without effect"), "{text}");
 }
 
 fn exchange(stream: &mut TcpStream, api_key: i16, version: i16, body: &[u8]) -> Vec<u8> {

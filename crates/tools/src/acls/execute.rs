@@ -1,8 +1,11 @@
 use std::collections::BTreeSet;
 
+use futures::future::join_all;
 use raftsman_client::Client;
 use raftsman_metadata::Acl;
-use raftsman_types::ErrorCode;
+use raftsman_settings::node;
+use raftsman_types::{ErrorCode, listed};
+use tokio::time::timeout;
 
 use super::terms::{ByPattern, Entry, Pattern, creation, filter, halves};
 use crate::failure::Failure;
@@ -32,7 +35,24 @@ pub(super) async fn add(client: &Client, wanted: &ByPattern) -> Result<(), Failu
         client.create_acls(creations).await?;
     }
     warn_of_entries_without_effect(wanted);
+    if wanted.values().flatten().any(|entry| entry.principal.starts_with("Group:")) {
+        warn_of_brokers_without_groups(client).await;
+    }
     Ok(())
+}
+
+/// Skips the brokers whose settings cannot be read, because adding ACLs needs no permission for that.
+async fn warn_of_brokers_without_groups(client: &Client) {
+    let key = node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name();
+    let lacking = |id: i32| async move {
+        let claim = timeout(client.options().connect_timeout, client.broker_config(id, key)).await.ok()?.ok()?;
+        claim.is_none_or(|name| name.is_empty()).then_some(id)
+    };
+    let ids = join_all(client.metadata().brokers.keys().copied().map(lacking)).await;
+    let ids = Vec::from_iter(ids.into_iter().flatten());
+    if !ids.is_empty() {
+        complain!("Warning: Group: ACLs may match no Kafka client on these brokers: {}. Set {key}", listed(&ids, 10));
+    }
 }
 
 /// Kafka accepts these ACLs, although they match no client.
