@@ -190,9 +190,9 @@ mod tests {
 
     #[test]
     fn each_budget_gets_what_the_others_leave_and_the_buffers_shrink() {
-        assert_eq!(limits(&[], 0, 0), [98, 98, 48, 32]);
-        assert_eq!(limits(&[], 80, 0), [22, 22, 36, 24]);
-        assert_eq!(limits(&[], 0, 80), [98, 22, 36, 24]);
+        assert_eq!(limits(&[], 0, 0), [99, 99, 48, 32]);
+        assert_eq!(limits(&[], 80, 0), [23, 23, 36, 24]);
+        assert_eq!(limits(&[], 0, 80), [99, 23, 36, 24]);
         assert_eq!(limits(&[], 300, 0), [1, 1, 16, 8]);
     }
 
@@ -217,8 +217,8 @@ mod tests {
         let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&config.budgets.producers.memory));
         producers.set(200 * MIB);
         config.budgets.configure(&config, &MetadataImage::default());
-        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 98);
-        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 98);
+        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 99);
+        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 99);
     }
 
     #[test]
