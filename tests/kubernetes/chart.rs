@@ -157,15 +157,13 @@ fn http_services_accept_certificates_and_tokens() {
     }
     let oauth = "--set tls.existingSecret=t,clients.authentication=oauth,registry.enabled=true \
                  --set oauth.jwksUrl=file:/keys,oauth.issuer=i,oauth.audience=a";
-    assert_has(&render(oauth).unwrap_err(), "nobody could log in");
-    render(&format!("{oauth} --set config.listener.name.registry.ssl.client.auth=required")).unwrap();
+    render(oauth).unwrap();
     let groups = format!("{oauth},oauth.groupsClaim=groups");
-    render(&groups).unwrap();
+    assert_has(&render(&groups).unwrap_err(), "which enables ACLs");
     let partial = format!("{groups},users.existingSecret=u,console.oidc.issuer=https://i,console.oidc.clientId=c");
     assert_has(&render(&partial).unwrap_err(), "needs console.oidc.existingSecret");
     let whole = format!("{partial},console.oidc.existingSecret=s,console.oidc.url=https://t/,console.oidc.caSecret=ca");
     assert_has(&render(&format!("{whole},image.tag=0.4.0")).unwrap_err(), "would ignore");
-    assert_has(&render(&whole.replace(",users.existingSecret=u", "")).unwrap_err(), "which enables ACLs");
     let rendered = render(&whole).unwrap();
     for part in [
         "sasl.oauthbearer.groups.claim.name=groups",

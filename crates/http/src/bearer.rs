@@ -1,6 +1,4 @@
 //! Checks the bearer tokens (RFC 6750) that are sent to an HTTP listener, by the rules of the broker's listeners.
-//!
-//! The groups claim turns this on. Without it, an upgrade would admit new clients, and a group's DENY could be missed.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -11,8 +9,8 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
-use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::check_user_groups;
+use raftsman_metadata::{MetadataImage, Permission};
 use raftsman_net::{SaslServer, TokenRejection};
 use raftsman_sasl::{Identity, token_digest};
 use raftsman_types::{Caller, Principal, WallTime};
@@ -34,30 +32,31 @@ type Outcome = Result<(Caller, Instant), (StatusCode, &'static str)>;
 pub(crate) struct BearerTokens {
     listeners: Vec<Arc<SaslServer>>,
     cache: Mutex<HashMap<Key, (Identity, Instant)>>,
+    /// A metadata version, and whether it has a DENY for a group.
+    group_denial: Mutex<(u64, bool)>,
 }
 
 impl BearerTokens {
     pub fn new(broker: &BrokerState) -> BearerTokens {
         let servers = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
-        BearerTokens { listeners: servers.filter(|it| it.takes_signed_tokens()).collect(), cache: Mutex::default() }
+        BearerTokens { listeners: servers.filter(|it| it.takes_signed_tokens()).collect(), ..Default::default() }
     }
 
-    /// Whether every token is rejected.
-    pub fn is_off(&self) -> bool {
-        !self.listeners.iter().any(|listener| listener.has_groups_claim())
+    /// Whether no listener accepts signed tokens.
+    pub fn is_empty(&self) -> bool {
+        self.listeners.is_empty()
     }
 
     /// `None` if the request has no token, or if no listener accepts any.
     pub fn identify(&self, caller: &Caller, headers: &HeaderMap, image: &MetadataImage) -> Option<Outcome> {
         let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
-        (scheme.eq_ignore_ascii_case("Bearer") && !self.listeners.is_empty())
-            .then(|| self.admit(caller, token.trim(), image))
+        (scheme.eq_ignore_ascii_case("Bearer") && !self.is_empty()).then(|| self.admit(caller, token.trim(), image))
     }
 
     fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
-        if self.is_off() {
-            let why = "bearer tokens are off: set sasl.oauthbearer.groups.claim.name on all nodes, even if the tokens \
-                       have no groups";
+        if self.would_miss_denial(image) {
+            let why = "an ACL denies access to a group, but this node ignores the groups of tokens: set \
+                       sasl.oauthbearer.groups.claim.name on all nodes";
             return Err((StatusCode::UNAUTHORIZED, why));
         }
         let identity = self.check(caller, token).map_err(|rejection| match rejection {
@@ -72,6 +71,18 @@ impl BearerTokens {
         check_cluster(image, &identity).map_err(|why| (StatusCode::SERVICE_UNAVAILABLE, why))?;
         let expires = Instant::now() + time_left(&identity);
         Ok((Caller { principal: Principal::User(identity.name), groups: identity.groups, ..caller.clone() }, expires))
+    }
+
+    fn would_miss_denial(&self, image: &MetadataImage) -> bool {
+        if self.listeners.iter().all(|listener| listener.has_groups_claim()) {
+            return false;
+        }
+        let (version, has_denial) = &mut *self.group_denial.lock();
+        if std::mem::replace(version, image.version) != image.version {
+            *has_denial =
+                image.acls.iter().any(|(_, acl)| acl.permission == Permission::Deny && acl.user_group().is_some());
+        }
+        *has_denial
     }
 
     fn check(&self, caller: &Caller, token: &str) -> Result<Identity, TokenRejection> {

@@ -79,7 +79,6 @@ oauth:
   issuer: ""
   audience: ""
   # The claims with the user's name (by default `sub`) and with the groups for `Group:` ACLs, which need `users`.
-  # With a groups claim, the HTTP services accept tokens too.
   userClaim: ""
   groupsClaim: ""
 

@@ -134,16 +134,19 @@ fn a_node_whose_listener_would_ignore_its_groups_does_not_start() {
 }
 
 #[test]
-fn a_broker_without_the_claim_rejects_bearer_tokens_and_is_reported() {
+fn a_broker_without_the_claim_is_reported_and_rejects_bearer_tokens_once_a_group_is_denied() {
     let mut rig = Rig::prepare(2);
     rig.cluster.node(1).unset(CLAIM);
     rig.cluster.start_nodes();
     let token = rig.issuer.token("admin");
-    for (listener, path) in [(CONSOLE, "/api/topics"), (REGISTRY, "/subjects"), (PROXY, "/topics")] {
-        let send = || Some(rig.ask(listener, path, &token, &Value::Null)).filter(|it| it.status < 500);
-        let response = wait_until_some(path, WAIT_TIMEOUT, send);
-        assert!(response.status == 401 && response.body.contains(CLAIM), "{response:?}");
-    }
+    let wait_for_responses = |status, text: &str| {
+        for (listener, path) in [(CONSOLE, "/api/topics"), (REGISTRY, "/subjects"), (PROXY, "/topics")] {
+            let send = || Some(rig.ask(listener, path, &token, &Value::Null)).filter(|it| it.status == status);
+            let response = wait_until_some(path, WAIT_TIMEOUT, send);
+            assert!(response.body.contains(text), "{response:?}");
+        }
+    };
+    wait_for_responses(200, "[");
     // This also writes the properties file.
     rig.run(&token, "topics list").unwrap();
     let file = rig.files.path().join("client.properties").display().to_string();
@@ -160,6 +163,7 @@ fn a_broker_without_the_claim_rejects_bearer_tokens_and_is_reported() {
             || matches!(output_of(&line), (true, text) if text.contains("brokers: 1. Set")),
         );
     }
+    wait_for_responses(401, CLAIM);
     let mut properties = std::fs::OpenOptions::new().append(true).open(&file).unwrap();
     properties.write_all(b"\nbearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT").unwrap();
     let line = format!("schemas list --registry http://{}", address(&rig.cluster.nodes[1], REGISTRY));

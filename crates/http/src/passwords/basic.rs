@@ -67,7 +67,7 @@ impl ApiAuthenticator {
 
     /// Adds the challenge for tokens to a response with the status 401 (RFC 6750, section 3).
     pub fn add_bearer_challenge(&self, response: &mut Response) {
-        if response.status() == StatusCode::UNAUTHORIZED && !self.tokens.is_off() {
+        if response.status() == StatusCode::UNAUTHORIZED && !self.tokens.is_empty() {
             response.headers_mut().append(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer realm=\"raftsman\""));
         }
     }
@@ -94,7 +94,7 @@ impl ApiAuthenticator {
                     message: why.to_owned(),
                 });
             }
-            None if self.passwords.is_empty() && !self.tokens.is_off() => {
+            None if self.passwords.is_empty() && !self.tokens.is_empty() => {
                 return Err(unknown("send an OAuth token in the header Authorization: Bearer TOKEN"));
             }
             None => {}

@@ -36,18 +36,9 @@
     {{- fail (printf "%s.authentication=mtls and %[1]s.caSecret need each other" $listener) }}
   {{- end }}
 {{- end }}
-{{- if eq (toString (.clients).authentication) "oauth" }}
-  {{- $given := toJson (list (include "raftsman.settings" $ | fromJson | keys) .env) }}
-  {{- range $service := list (list "registry" "registry" "schema.registry") (list "restProxy" "proxy" "http.proxy") }}
-    {{- $logins := list (print (last $service) ".login.enable") (print "listener.name." (index $service 1) ".ssl.client.auth") }}
-    {{- if and (get $.Values (first $service)).enabled (not (regexMatch (print "(?i)sasl.oauthbearer.groups.claim.name|" (join "|" $logins)) $given)) }}
-      {{- fail (printf "%s accepts no OAuth tokens, so nobody could log in: set oauth.groupsClaim for tokens, or in config, %s=required for client certificates, or %s=false for anonymous access" (first $service) (last $logins) (first $logins)) }}
-    {{- end }}
-  {{- end }}
-{{- end }}
 {{- if or (.console.oidc).issuer (.oauth).groupsClaim }}
-  {{- if and (.console.oidc).issuer (not (hasKey (include "raftsman.settings" $ | fromJson) "authorizer.class.name")) }}
-    {{- fail "console.oidc needs users.existingSecret, which enables ACLs" }}
+  {{- if not (hasKey (include "raftsman.settings" $ | fromJson) "authorizer.class.name") }}
+    {{- fail "console.oidc and oauth.groupsClaim need users.existingSecret, which enables ACLs" }}
   {{- end }}
   {{- if regexMatch "^v?0[.][1-4]([^0-9]|$)" (toString (.image.version | default .image.tag)) }}
     {{- fail "an image before 0.5.0 would ignore console.oidc and oauth.groupsClaim: remove image.tag" }}
