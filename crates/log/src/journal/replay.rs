@@ -203,11 +203,8 @@ impl JournalContent {
                 write_renamed(fs, &path, &run.pieces.concat(), true)?;
                 tracing::error!(
                     file = %path.display(),
-                    "saved the last records of a replica that is missing; if no other broker has them, and \
-                     {base_offset:020}.log is the replica's newest segment and has {0} to {1} bytes, back that segment \
-                     up and write the file into it at byte {0} before you put the replica back",
-                    run.position,
-                    run.end
+                    "saved the last records of a replica that is missing; if no other broker has them, \
+                     see `raftsman docs disk-failures recover-unreplayed-records`"
                 );
             }
         }
