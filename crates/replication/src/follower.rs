@@ -11,6 +11,8 @@ use crate::{Durability, LogPosition};
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How often a follower whose disk is full checks it again.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// How often such a follower subscribes anyway, until it learns that all its records are committed.
+const WATERMARK_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The input of a follower's state machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -169,6 +171,8 @@ pub struct Follower {
     durable_start: Offset,
     /// Whether records have arrived for the current subscription.
     has_data: bool,
+    /// When a full disk last ended a subscription.
+    disk_full_at: MonotonicTime,
     state: FollowerState,
 }
 
@@ -195,6 +199,7 @@ impl Follower {
             leaders_log_start: 0,
             durable_start: 0,
             has_data: false,
+            disk_full_at: MonotonicTime::default(),
             state: FollowerState::Disconnected,
         }
     }
@@ -321,10 +326,21 @@ impl Follower {
     }
 
     /// Tells the leader immediately that the disk is full. Otherwise commits would wait for this follower until it has
-    /// lagged for too long.
+    /// lagged for too long. The high watermark must still advance, because retention frees only committed records.
     fn on_disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
+        let has_uncommitted = self.high_watermark < self.log.end;
         match self.state {
-            FollowerState::Subscribed(subscription) => effects.push(FollowerEffect::ReportDiskFull { subscription }),
+            FollowerState::Subscribed(subscription) => {
+                // Without data, this log may diverge from the leader's.
+                if self.has_data {
+                    self.raise_high_watermark(self.leaders_high_watermark, effects);
+                }
+                self.disk_full_at = now;
+                effects.push(FollowerEffect::ReportDiskFull { subscription });
+            }
+            FollowerState::DiskFull(_) if has_uncommitted && now >= self.disk_full_at + WATERMARK_CHECK_INTERVAL => {
+                return self.subscribe(effects);
+            }
             FollowerState::DiskFull(_) => {}
             _ => return,
         }
