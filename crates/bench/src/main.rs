@@ -112,7 +112,12 @@ enum Alone {
     /// Rates of Java producers, transactions and offset commits with slow syncs, next to another Raftsman binary
     SlowSync(slow_sync::Options),
     /// Disk writes and latency of a few records over many partitions, next to another Raftsman binary
-    Trickle { other: PathBuf },
+    Trickle {
+        other: PathBuf,
+        /// The value of log.durability
+        #[arg(long, default_value = "flushed", value_parser = ["flushed", "written"])]
+        durability: String,
+    },
     /// CPU that the kernel alone needs to store and to serve a gigabyte
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
@@ -242,7 +247,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Requests { other } => requests::run(&other),
         Alone::Tail { other } => tail::run(&other),
         Alone::SlowSync(options) => slow_sync::run(&options),
-        Alone::Trickle { other } => trickle::run(&other),
+        Alone::Trickle { other, durability } => trickle::run(&other, &durability),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::NetworkFaults(options) => network_faults::run(&options),

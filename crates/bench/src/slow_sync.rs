@@ -1,5 +1,5 @@
-//! The rates of clients with default settings on a disk with slow syncs, next to another binary and Apache Kafka.
-//! All clusters of a workload run at the same time, and get short blocks of load in turns.
+//! The rates of clients with default settings on a disk with slow syncs, and their cost in broker CPU, next to another
+//! binary and Apache Kafka. All clusters of a workload run at the same time, and get short blocks of load in turns.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,6 +9,7 @@ use raftsman_testkit::{
     ClusterOptions, Need, ProcessCluster, apache_kafka, execute, java, python, raftsman_binary, repository, target,
 };
 
+use crate::meter::Meter;
 use crate::processes::Dialogue;
 use crate::report::{Result, figure, median, quartiles};
 use crate::setup::create_topic;
@@ -29,6 +30,9 @@ pub struct Options {
     /// Also measure Apache Kafka, in the workloads with one node
     #[arg(long)]
     kafka: bool,
+    /// The value of log.durability, which Kafka ignores
+    #[arg(long, default_value = "flushed", value_parser = ["flushed", "written"])]
+    durability: String,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -77,15 +81,30 @@ struct Side {
     name: &'static str,
     client: Dialogue,
     rates: Vec<f64>,
-    _cluster: ProcessCluster,
+    operations: f64,
+    cpu_seconds: f64,
+    cluster: ProcessCluster,
+}
+
+/// What all sides of a workload have in common.
+#[derive(Clone, Copy)]
+struct Setup<'a> {
+    workload: Workload,
+    /// The shared library that delays the syncs.
+    library: &'a Path,
+    durability: &'a str,
 }
 
 impl Side {
-    fn start(name: &'static str, program: &Path, library: &Path, workload: Workload, warm_up: usize) -> Result<Side> {
+    fn start(name: &'static str, program: &Path, setup: Setup<'_>, warm_up: usize) -> Result<Side> {
+        let Setup { workload, library, durability } = setup;
         let (_, nodes, partitions) = workload.parameters();
         let mut cluster = ProcessCluster::prepare(&ClusterOptions::for_java_clients(nodes, Some(program)));
         let library = library.display().to_string();
-        cluster.nodes.iter_mut().for_each(|node| node.set_environment("LD_PRELOAD", &library));
+        for node in &mut cluster.nodes {
+            node.set_environment("LD_PRELOAD", &library);
+            node.set("log.durability", durability);
+        }
         cluster.start_nodes();
         let process_id = cluster.nodes[0].process_id().ok_or("the node has ended")?;
         if !std::fs::read_to_string(format!("/proc/{process_id}/maps"))?.contains(&library) {
@@ -96,7 +115,17 @@ impl Side {
         for _ in 0..warm_up {
             client.ask::<1>()?;
         }
-        Ok(Side { name, client, rates: Vec::new(), _cluster: cluster })
+        Ok(Side { name, client, rates: Vec::new(), operations: 0.0, cpu_seconds: 0.0, cluster })
+    }
+
+    fn run_block(&mut self) -> Result {
+        let meter = Meter::of_nodes(&self.cluster);
+        let [rate] = self.client.ask()?;
+        let cost = meter.read();
+        self.rates.push(rate);
+        self.operations += rate * cost.seconds;
+        self.cpu_seconds += cost.cpu_seconds;
+        Ok(())
     }
 }
 
@@ -106,26 +135,28 @@ pub fn run(options: &Options) -> Result {
     let mut compile = Command::new("cc");
     compile.args(["-O2", "-Wall", "-shared", "-fPIC", &format!("-DSYNC_DELAY_US={}", options.sync_delay_us), "-o"]);
     execute(compile.arg(&library).arg(repository().join("tests/bench/slow_sync.c")))?;
-    println!("  operations per second; this build's rate relative to that: median (quartiles) of {BLOCKS} blocks");
+    println!(
+        "  operations per second, at CPU time each; this build's relative rate: median (quartiles) of {BLOCKS} blocks"
+    );
     let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
     for &workload in workloads {
         let (mode, nodes, _) = workload.parameters();
-        let start = |name, program: &Path, warm_up| Side::start(name, program, &library, workload, warm_up);
+        let setup = Setup { workload, library: &library, durability: &options.durability };
+        let start = |name, program: &Path, warm_up| Side::start(name, program, setup, warm_up);
         let mut sides =
             vec![start("this build", &raftsman_binary(), WARM_UP_BLOCKS)?, start("other", &other, WARM_UP_BLOCKS)?];
         if options.kafka && nodes == 1 {
             sides.push(start("Apache Kafka", &apache_kafka()?, KAFKA_WARM_UP_BLOCKS)?);
         }
         for _ in 0..BLOCKS {
-            for side in &mut sides {
-                side.rates.extend(side.client.ask::<1>()?);
-            }
+            sides.iter_mut().try_for_each(Side::run_block)?;
         }
-        for (index, Side { name, rates, .. }) in sides.iter().enumerate() {
+        for (index, Side { name, rates, operations, cpu_seconds, .. }) in sides.iter().enumerate() {
             let ratios = sides[0].rates.iter().zip(rates).map(|(own, rate)| own / rate).collect();
             let ratio = if index == 0 { String::new() } else { format!("; {}", quartiles(ratios)) };
             let rate = median(rates.iter().copied());
-            figure(&format!("{mode}, replication factor {nodes}: {name}"), format!("{rate:.0}{ratio}"), "");
+            let result = format!("{rate:.0} at {:.1} µs{ratio}", cpu_seconds * 1e6 / operations);
+            figure(&format!("{mode}, replication factor {nodes}: {name}"), result, "");
         }
     }
     Ok(())

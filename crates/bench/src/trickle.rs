@@ -19,13 +19,13 @@ const WARM_UP: Duration = Duration::from_secs(25);
 /// At least two rotations of the journal.
 const PERIOD: Duration = Duration::from_secs(50);
 
-pub fn run(other: &Path) -> Result {
+pub fn run(other: &Path, durability: &str) -> Result {
     Need::Python.provide()?;
     let other = other.canonicalize().map_err(|error| format!("{}: {error}", other.display()))?;
     println!("  disk bytes for each record; median and p99 of the time until its acknowledgement");
     for (name, program) in [("this build", raftsman_binary()), ("other", other)] {
-        figure(&format!("librdkafka: {name}"), measure::<4>(&program, start_librdkafka)?, "");
-        figure(&format!("Java: {name}"), measure::<5>(&program, start_java)?, "");
+        figure(&format!("librdkafka: {name}"), measure::<4>(&program, durability, start_librdkafka)?, "");
+        figure(&format!("Java: {name}"), measure::<5>(&program, durability, start_java)?, "");
     }
     Ok(())
 }
@@ -43,8 +43,13 @@ fn start_java(cluster: &ProcessCluster) -> Result<Dialogue> {
 }
 
 /// The client reports `N` numbers, which begin with its records, their median latency and their p99.
-fn measure<const N: usize>(program: &Path, start: fn(&ProcessCluster) -> Result<Dialogue>) -> Result<String> {
-    let cluster = start_cluster(ClusterOptions { program: Some(program.into()), ..ClusterOptions::new(1, &[]) });
+fn measure<const N: usize>(
+    program: &Path,
+    durability: &str,
+    start: fn(&ProcessCluster) -> Result<Dialogue>,
+) -> Result<String> {
+    let options = ClusterOptions::new(1, &[("log.durability", durability)]);
+    let cluster = start_cluster(ClusterOptions { program: Some(program.into()), ..options });
     create_topic(&cluster, TOPIC, PARTITIONS, 1)?;
     let mut producer = start(&cluster)?;
     let mut write = |duration| -> Result<([f64; N], u64)> {
