@@ -13,9 +13,11 @@ use crate::config::DEFAULT_RETENTION_CHECK_INTERVAL;
 use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
+use crate::wakes::HeldWakes;
 
 /// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
-/// throttled replication streams, and sends pending high watermark updates.
+/// throttled replication streams, and sends pending high watermark updates. It also flushes the records that no
+/// acknowledgement waits for, which limits what a power loss can remove with `durability=written`.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// The time limit for removing deleted replicas' files in one run, so that other housekeeping is not delayed.
 const REMOVAL_TIME: Duration = Duration::from_millis(25);
@@ -84,9 +86,12 @@ impl Housekeeping {
             let bytes = if is_paused { 0 } else { core.throttle.allowance(ThrottledSide::Follower, core.now()) };
             FetchStream::distribute_quota(work.streams, bytes);
         }
+        // Wake the flush threads once, so that the flushes of this tick share a group commit.
+        let held = HeldWakes::begin();
         for leader in work.leaders {
             leader.tick();
         }
+        drop(held);
         if !work.early_checkpoints.is_empty() {
             checkpoint_replicas(inner, &work.early_checkpoints);
         }

@@ -218,8 +218,8 @@ impl Partition {
         }
     }
 
-    /// Schedules the flush after a write. If a flush is needed now, queues it. Otherwise, if `flush.ms` is set,
-    /// schedules a later check.
+    /// Schedules the flush after a write. If a flush is needed now, queues it. Otherwise the next housekeeping
+    /// tick does, together with those of all other logs.
     pub(super) fn flush_in_time(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,
@@ -227,7 +227,6 @@ impl Partition {
         urgency: FlushUrgency,
     ) {
         let flush = state.wants_flush(now);
-        let later = !flush && state.log.config().flush_ms != i64::MAX;
         let writers = self.directory().writers.count();
         let writes_early = writers > 0 && state.log.request_early_write();
         drop(state);
@@ -238,7 +237,7 @@ impl Partition {
         }
         if flush {
             self.queue_flush_with(urgency);
-        } else if later && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
+        } else if !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
             self.core.housekeeping.leader(Arc::clone(self));
         }
     }

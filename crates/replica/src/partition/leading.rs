@@ -14,7 +14,6 @@ use tokio::sync::oneshot;
 
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
-use crate::disk::flush_queue::FlushUrgency;
 use crate::partition::core::SendStream;
 use crate::requests::waiters::CommitOutcome;
 
@@ -176,7 +175,7 @@ impl Partition {
 
     /// Runs the replica's timers. A move between log directories temporarily freezes the flushed offset that the
     /// replica reports. This ends a freeze that has lasted too long. It also repeats a pending request for a higher
-    /// leader epoch, ticks the replica's state machine, and schedules a flush if one is due.
+    /// leader epoch, ticks the replica's state machine, and queues a flush of any unflushed records.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
@@ -190,8 +189,8 @@ impl Partition {
             self.step_follower(&mut state, FollowerEvent::Tick, None);
         }
         if state.log.flushed_offset() < state.log.log_end_offset() {
-            let now = self.core.wall_time();
-            self.flush_in_time(state, now, FlushUrgency::Urgent);
+            drop(state);
+            self.queue_flush();
         }
     }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
-use raftsman_metadata::ConfigResource;
 use raftsman_records::{DownConverter, LegacyFormat, RecordBatch};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, Uuid};
 
@@ -242,24 +241,4 @@ fn a_replica_whose_old_messages_cannot_be_converted_is_never_deleted() {
     let aside = directories.filter(|path| path.to_string_lossy().ends_with("-stray"));
     let kept: Vec<_> = aside.map(|path| std::fs::read(path.join("00000000000000000000.log")).unwrap()).collect();
     assert_eq!(kept, [old]);
-}
-
-#[test]
-fn written_durability_acknowledges_records_that_the_kernel_has() {
-    let (cluster, memory) = with_memory(2, 2);
-    cluster.controller.change(|image| {
-        let settings = [("durability".into(), "written".into())];
-        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
-    });
-    cluster.produce(1, Acks::All, &["a"]).unwrap();
-    let before = memory.changes();
-    cluster.produce(1, Acks::All, &["b"]).unwrap();
-    assert!(cluster.state(1).flushed_offset <= 1, "{:?}", cluster.state(1));
-    assert_eq!(memory.changes() - before, 1, "one write, and no sync");
-    // Removing the override restores `durability=flushed`, so acknowledged records are synced to disk.
-    cluster.controller.change(|image| {
-        image.configs.remove(&ConfigResource::topic("orders"));
-    });
-    cluster.produce(1, Acks::All, &["c"]).unwrap();
-    assert_eq!(cluster.state(1).flushed_offset, 3);
 }

@@ -8,6 +8,7 @@ mod consumer_lag;
 mod deleted_topics;
 mod deleting;
 mod duplicates;
+mod durability;
 mod failed_directories;
 mod faults;
 mod fetchers;

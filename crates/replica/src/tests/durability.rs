@@ -1,0 +1,49 @@
+//! Tests when a topic with `durability=written` is flushed.
+
+use std::sync::Arc;
+
+use raftsman_metadata::ConfigResource;
+
+use super::cluster::{AT, batch};
+use super::moving_directories::broker::Broker;
+use crate::{Acks, AppendOrigin};
+
+fn set_durability(broker: &mut Broker, durability: &str) {
+    let settings = Arc::new([("durability".into(), durability.into())].into());
+    broker.change(|image| drop(image.configs.insert(ConfigResource::topic("orders"), settings)));
+}
+
+fn written_topic() -> Broker {
+    let mut broker = Broker::start();
+    set_durability(&mut broker, "written");
+    broker.produce("a");
+    broker
+}
+
+/// Appends a record and runs the flushes that it has queued, without a housekeeping tick. Returns the high watermark
+/// and the flushed offset.
+fn append(broker: &mut Broker, value: &str) -> (i64, i64) {
+    broker.replicas.manager().append(AT, batch(&[value]), Acks::All, AppendOrigin::Client).unwrap();
+    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+    let state = broker.replicas.manager().partition_state(AT).unwrap();
+    (state.high_watermark, state.flushed_offset)
+}
+
+#[test]
+fn written_durability_acknowledges_records_that_the_kernel_has() {
+    let mut broker = written_topic();
+    let before = broker.fs.changes();
+    assert_eq!(append(&mut broker, "b"), (2, 1));
+    assert_eq!(broker.fs.changes() - before, 1, "one write, and no sync");
+    set_durability(&mut broker, "flushed");
+    assert_eq!(append(&mut broker, "c"), (3, 3));
+}
+
+#[test]
+fn a_written_topic_survives_a_power_loss_after_the_next_tick() {
+    let mut broker = written_topic();
+    append(&mut broker, "b");
+    broker.settle();
+    broker.restart(true);
+    assert_eq!(broker.values(), ["a", "b"]);
+}
