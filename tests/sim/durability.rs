@@ -1,4 +1,4 @@
-//! Transactions across topics of different durabilities, while all nodes lose power.
+//! Transactions across topics of different durabilities, and changes of the durability, while all nodes lose power.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -46,4 +46,37 @@ fn transactions_are_atomic_under_any_mix_of_durabilities() {
 #[ignore = "long: more of the same"]
 fn more_seeds_keep_transactions_atomic() {
     check_all(6..80);
+}
+
+fn check_returns_to_flushed(seeds: Range<u64>) {
+    let mut raised = 0;
+    for seed in seeds {
+        let scenario = Scenario {
+            transactional: 0,
+            copiers: 0,
+            changelog: Vec::new(),
+            producers: 2,
+            topics: 2,
+            partitions: 2,
+            administers: true,
+            stormy: Duration::from_secs(15),
+            faults: vec![Fault::PowerCutAll, Fault::DiskStall, Fault::DiskStall, Fault::Kill],
+            ..scenario(seed)
+        };
+        let report = run(&scenario, false);
+        assert_eq!(report.violation, None, "cargo xtask sim --scenario \"{scenario}\" --trace");
+        raised += report.raised_durabilities;
+    }
+    assert!(raised > 0, "no partition has returned to flushed");
+}
+
+#[test]
+fn a_topic_that_returns_to_flushed_survives_a_power_loss() {
+    check_returns_to_flushed(0..6);
+}
+
+#[test]
+#[ignore = "long: more of the same"]
+fn more_seeds_return_to_flushed() {
+    check_returns_to_flushed(6..80);
 }

@@ -136,6 +136,11 @@ pub fn has_demotion_causes(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 5
 }
 
+/// Whether the finalized feature level guarantees that every controller handles flush reports.
+pub fn has_flush_reports(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 6
+}
+
 /// Whether a broker's release expects every other broker to connect to it, even one with which it shares nothing.
 pub fn awaits_all_peers(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, BROKER_BEHAVIOR).end() < 1

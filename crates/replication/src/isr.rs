@@ -15,6 +15,8 @@ pub struct Isr {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingProposal {
     pub proposed: Vec<BrokerId>,
+    /// Whether the proposal keeps the ISR, and reports that all its members have flushed the committed records.
+    pub is_flush_report: bool,
     /// When to send the proposal again. `None` while the leader waits for the controller's response, or for a metadata
     /// update that shows the outcome.
     pub resend_at: Option<MonotonicTime>,
@@ -57,7 +59,20 @@ impl Isr {
     /// Panics if a proposal is already pending.
     pub fn propose(&mut self, proposed: Vec<BrokerId>) {
         assert!(self.pending.is_none(), "one ISR change at a time: {:?} is under way", self.pending);
-        self.pending = Some(PendingProposal { proposed, resend_at: None, unknown_at: None });
+        self.pending = Some(PendingProposal { proposed, is_flush_report: false, resend_at: None, unknown_at: None });
+    }
+
+    /// Records a new flush report.
+    ///
+    /// # Panics
+    /// Panics if a proposal is already pending.
+    pub fn propose_flush_report(&mut self) {
+        self.propose(self.committed.clone());
+        self.pending.iter_mut().for_each(|pending| pending.is_flush_report = true);
+    }
+
+    pub fn has_pending_flush_report(&self) -> bool {
+        self.pending.as_ref().is_some_and(|pending| pending.is_flush_report)
     }
 
     /// Returns the pending proposal, so that the caller can record a resend or an unknown outcome.

@@ -112,6 +112,7 @@ impl<'a> Line<'a> {
             unclean_election: self.pairs.get("unclean").map(|unclean| *unclean == "true"),
             min_insync_replicas: self.number_or("min", 1) as usize,
             durability: self.durability(),
+            awaits_flush_report: self.words.contains(&"was-written"),
             recovering: self.words.contains(&"recovering"),
         }
     }
@@ -337,7 +338,8 @@ fn show_leader(effect: &LeaderEffect) -> String {
         LeaderEffect::AlterPartition(p) => {
             let isr: Vec<String> = p.new_isr.iter().map(|(id, epoch)| format!("{id}@{epoch}")).collect();
             let recovered = if p.recovered { " recovered" } else { "" };
-            format!("alter partition on {} to {}{recovered}", p.partition_epoch, isr.join(","))
+            let flushed = if p.is_flush_report { " flushed" } else { "" };
+            format!("alter partition on {} to {}{recovered}{flushed}", p.partition_epoch, isr.join(","))
         }
     }
 }

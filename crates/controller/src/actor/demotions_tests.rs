@@ -70,6 +70,7 @@ fn rejoin(bench: &Bench) -> Request {
         recovered: false,
         log_epoch: None,
         intact_replica: None,
+        is_flush_report: false,
     };
     let sender = bench.reference(before.leader.unwrap().0);
     Request::AlterPartition(AlterPartition { sender, partitions: vec![partition] })

@@ -85,6 +85,7 @@ pub(super) fn rejoin(bench: &mut Bench, broken: &[(i32, i32)]) {
             recovered: false,
             log_epoch: None,
             intact_replica: None,
+            is_flush_report: false,
         }];
         ask(bench, |bench| Request::AlterPartition(AlterPartition { sender: bench.reference(leader), partitions }));
     }

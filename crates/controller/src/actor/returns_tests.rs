@@ -35,6 +35,7 @@ fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
             recovered: false,
             log_epoch: None,
             intact_replica: None,
+            is_flush_report: false,
         }],
     };
     bench.ask(Request::AlterPartition(alter));

@@ -98,6 +98,7 @@ pub(super) fn alter_partition(request: &pb::AlterPartitionRequest) -> Result<Req
                 recovered: p.recovered,
                 log_epoch: p.log_epoch.map(LeaderEpoch),
                 intact_replica: p.intact_replica.map(BrokerId),
+                is_flush_report: p.is_flush_report,
             })
         })?,
     }))

@@ -223,6 +223,7 @@ fn alter_isr(world: &World, words: &[&str]) -> Request {
         }
     }
     request.partitions[0].recovered = words.contains(&"recovered");
+    request.partitions[0].is_flush_report = words.contains(&"flushed");
     Request::AlterPartition(request)
 }
 

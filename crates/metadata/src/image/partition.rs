@@ -35,8 +35,9 @@ pub struct PartitionImage {
     /// Rises with every change of the partition.
     pub partition_epoch: PartitionEpoch,
     pub recovery_state: RecoveryState,
-    /// The weakest durability that the partition has had since the brokers that host it registered. The controller uses
-    /// it to decide whether a replica may have lost acknowledged records in an unclean shutdown.
+    /// The weakest durability that the partition has had since its leader last reported that the ISR has flushed all
+    /// committed records. The controller uses it to decide whether a replica may have lost acknowledged records in an
+    /// unclean shutdown.
     pub durability: Durability,
 }
 

@@ -74,6 +74,8 @@ pub struct IsrChange {
     /// this is the broker that should take over. If the sender is a follower, this is the current leader, and the
     /// request asks to remove the sender from the ISR.
     pub intact_replica: Option<BrokerId>,
+    /// If set, this is not an ISR change: the leader reports that the whole ISR has flushed the committed records.
+    pub is_flush_report: bool,
 }
 
 /// The controller's response to one change. The partition's new state arrives with the metadata.

@@ -92,6 +92,7 @@ fn change(at: TopicIdPartition, proposal: &IsrProposal) -> IsrChange {
         recovered: proposal.recovered,
         log_epoch: proposal.log_epoch,
         intact_replica: None,
+        is_flush_report: proposal.is_flush_report,
     }
 }
 

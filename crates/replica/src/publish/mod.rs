@@ -14,7 +14,9 @@ mod removing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage};
+use raftsman_metadata::{
+    BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage, features,
+};
 use raftsman_metadata::{RecoveryState, TopicImage};
 use raftsman_replication::{LeadershipView, ReplicaView};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
@@ -232,7 +234,7 @@ impl ReplicaManager {
 }
 
 /// Returns the partition's durability under the current settings. Do not confuse it with `PartitionImage::durability`,
-/// the weakest durability in effect since the replicas' brokers registered. The controller uses that value to decide
+/// the weakest durability in effect since the leader's last flush report. The controller uses that value to decide
 /// whether an unclean shutdown may have lost records.
 fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
     match image.durability_of(&topic.name, &state.replicas) {
@@ -267,6 +269,7 @@ fn view(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> Le
         unclean_election: unclean_election(&topic.name, image),
         min_insync_replicas: image.min_insync_replicas(topic, state),
         durability: durability(topic, state, image),
+        awaits_flush_report: state.durability == Durability::Written && features::has_flush_reports(image),
         recovering: state.recovery_state == RecoveryState::Recovering,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage};
+use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage, features};
 use raftsman_settings::{TopicConfig, node, topic};
 use raftsman_types::TopicIdPartition;
 
@@ -45,6 +45,9 @@ impl ReplicaManager {
             self.reconfigure_broker_or_topic(&ConfigResource::topic(topic.name.clone()), &[], image)
                 .iter()
                 .for_each(update);
+        }
+        if features::has_flush_reports(before) != features::has_flush_reports(image) {
+            affected.extend(self.assigned(image));
         }
         let config = &self.inner.core.config;
         let (old, new) = (stream_count(before, config), stream_count(image, config));

@@ -104,6 +104,7 @@ mod tests {
             unclean_election,
             min_insync_replicas: 2,
             durability: Durability::Flushed,
+            awaits_flush_report: false,
             recovering: false,
         };
         let log = LogPosition::default();

@@ -16,6 +16,9 @@ pub struct IsrProposal {
     /// The last leader epoch in the sender's log. If this is set, the proposal does not change the ISR, but asks the
     /// controller to raise the partition's leader epoch above this value.
     pub log_epoch: Option<LeaderEpoch>,
+    /// If set, the proposal does not change the ISR, but reports that all its members have flushed the committed
+    /// records.
+    pub is_flush_report: bool,
 }
 
 impl IsrProposal {
@@ -29,6 +32,7 @@ impl IsrProposal {
             new_isr: Vec::new(),
             recovered: false,
             log_epoch: Some(log_epoch),
+            is_flush_report: false,
         }
     }
 }

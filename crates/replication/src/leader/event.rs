@@ -44,6 +44,9 @@ pub struct LeadershipView {
     /// `min.insync.replicas`, limited by the number of replicas.
     pub min_insync_replicas: usize,
     pub durability: Durability,
+    /// Whether the controller assumes that committed records may be unflushed, because the durability is or was
+    /// `Written`. False if the cluster does not support flush reports.
+    pub awaits_flush_report: bool,
     /// Whether this leader was elected from outside the ISR and has not reported yet that it has
     /// recovered.
     pub recovering: bool,

@@ -4,6 +4,7 @@ mod compaction;
 mod confirmation;
 mod effect;
 mod event;
+mod flush_report;
 mod progress;
 mod proposals;
 
@@ -80,6 +81,7 @@ pub struct Leader {
     replicas: Vec<ReplicaProgress>,
     min_insync_replicas: usize,
     durability: Durability,
+    awaits_flush_report: bool,
     recovering: bool,
     /// Whether followers are proposed for the ISR one at a time. This is set after a rejected proposal, so
     /// that one ineligible replica does not keep out the others.
@@ -120,6 +122,7 @@ impl Leader {
             replicas: Vec::new(),
             min_insync_replicas: 1,
             durability: view.durability,
+            awaits_flush_report: view.awaits_flush_report,
             recovering: view.recovering,
             one_by_one: false,
         };
@@ -253,6 +256,7 @@ impl Leader {
         assert!(flushed_offset <= self.log.end, "flushed {flushed_offset} past the log end {}", self.log.end);
         self.log.flushed = self.log.flushed.max(flushed_offset);
         self.advance_high_watermark(now, effects);
+        self.report_flush(now, effects);
     }
 
     fn on_subscribe(
@@ -389,8 +393,8 @@ impl Leader {
         assert_eq!(view.leader_epoch, self.leader_epoch, "another leader epoch needs another leader");
         let enough_before = self.check_append().is_ok();
         self.update_replicas(&view);
-        self.commit_isr(now, view.isr, view.partition_epoch, view.recovering);
-        self.durability = view.durability;
+        self.commit_isr(now, view.isr.clone(), view.partition_epoch, view.recovering);
+        self.update_durability(&view);
         if enough_before && self.check_append().is_err() {
             effects.push(LeaderEffect::TooFewInSync);
         }

@@ -15,7 +15,8 @@ pub enum FollowerTrouble {
 }
 
 impl Leader {
-    /// Proposes to add caught-up followers to the ISR, unless another proposal is pending.
+    /// Proposes to add caught-up followers to the ISR, or else sends a flush report that is due. Does nothing if
+    /// another proposal is pending.
     pub(super) fn propose(&mut self, now: MonotonicTime, effects: &mut Vec<LeaderEffect>) {
         if self.isr.pending().is_some() {
             return;
@@ -25,7 +26,7 @@ impl Leader {
         let joining: Vec<BrokerId> = self.replicas.iter().filter(joins).map(|r| r.broker).take(most).collect();
         let may_recover = |r: &ReplicaProgress| r.broker == self.me && r.blocked_until <= now;
         if joining.is_empty() && !(self.recovering && self.replicas.iter().any(may_recover)) {
-            return;
+            return self.report_flush(now, effects);
         }
         let isr = self.isr.committed();
         let grown = self.replicas.iter().map(|r| r.broker).filter(|id| isr.contains(id) || joining.contains(id));
@@ -38,7 +39,7 @@ impl Leader {
         effects.push(LeaderEffect::AlterPartition(self.proposal(&proposed)));
     }
 
-    fn proposal(&self, proposed: &[BrokerId]) -> IsrProposal {
+    pub(super) fn proposal(&self, proposed: &[BrokerId]) -> IsrProposal {
         let epoch_of =
             |id: BrokerId| self.replicas.iter().find(|r| r.broker == id).map_or(BrokerEpoch::NONE, |r| r.broker_epoch);
         IsrProposal {
@@ -47,6 +48,7 @@ impl Leader {
             new_isr: proposed.iter().map(|&id| (id, epoch_of(id))).collect(),
             recovered: self.recovering,
             log_epoch: None,
+            is_flush_report: self.isr.has_pending_flush_report(),
         }
     }
 

@@ -350,6 +350,10 @@ pub struct PartitionIsr {
     /// names its leader and leaves the ISR. Only at and leader_epoch count then.
     #[prost(int32, optional, tag = "7")]
     pub intact_replica: ::core::option::Option<i32>,
+    /// The ISR stays as it is, and all its members have flushed the committed records. Needs
+    /// raftsman.metadata.version 6.
+    #[prost(bool, tag = "8")]
+    pub is_flush_report: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IsrMember {

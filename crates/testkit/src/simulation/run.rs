@@ -34,6 +34,8 @@ pub struct RunReport {
     pub blocks_read: u64,
     pub undeletes: usize,
     pub demotions: usize,
+    /// How often a flush report has restored the guarantees of `durability=flushed`.
+    pub raised_durabilities: usize,
     /// Set if a lasting fault has begun.
     pub failover: Option<Failover>,
     /// How many times a broker has returned with old data.
@@ -70,6 +72,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         blocks_read: world.env.bucket.blocks_read,
         undeletes: world.observer.undeletes,
         demotions: world.observer.demotions,
+        raised_durabilities: world.observer.raised_durabilities,
         failover: world.lasting.as_ref().map(|lasting| lasting.failover),
         rollbacks: world.old_data.count,
         repairs: world.repairs.values().sum(),

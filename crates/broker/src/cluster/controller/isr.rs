@@ -82,6 +82,7 @@ fn request(sender: pb::Sender, changes: &[IsrChange]) -> pb::AlterPartitionReque
         recovered: change.recovered,
         log_epoch: change.log_epoch.map(|epoch| epoch.0),
         intact_replica: change.intact_replica.map(|id| id.0),
+        is_flush_report: change.is_flush_report,
     });
     pb::AlterPartitionRequest { sender: Some(sender), partitions: partitions.collect() }
 }

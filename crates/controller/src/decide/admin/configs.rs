@@ -471,7 +471,7 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
 
 /// Lowers `PartitionImage::durability` in the affected partitions if the new settings are weaker. The field records the
 /// weakest durability under which records may have been acknowledged. A stronger setting does not protect those earlier
-/// records, so it does not raise the field.
+/// records, so only the leader's flush report raises the field.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let Some(before) = topic.partition(partition) else { continue };

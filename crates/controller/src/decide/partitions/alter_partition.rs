@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState};
+use raftsman_metadata::{
+    BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState, TopicImage,
+};
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
 
 use super::corruption::rely_on_intact;
@@ -41,6 +43,8 @@ pub struct PartitionIsr {
     /// If set, this is not an ISR change: the sender reports that its own replica is corrupt, and names an intact
     /// replica that should become or remain the leader.
     pub intact_replica: Option<BrokerId>,
+    /// If set, this is not an ISR change: the leader reports that the whole ISR has flushed the committed records.
+    pub is_flush_report: bool,
 }
 
 /// The result for one partition of an `AlterPartition` request.
@@ -111,6 +115,9 @@ fn alter_one(
         return rely_on_intact(context, draft, topic, wanted.at.partition, before, sender.broker, intact).map(Some);
     }
     check_epochs(sender.broker, before, wanted)?;
+    if wanted.is_flush_report {
+        return Ok(Some(raise_durability(image, topic, wanted.at.partition, before)));
+    }
     check_members(image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
     // A follower can catch up between two failures of its link, but would soon delay writes again.
@@ -135,6 +142,18 @@ fn alter_one(
     }
     let after = maybe_complete_reassignment(context, draft, topic, wanted.at.partition, after);
     Ok(change_between(topic, wanted.at.partition, before, &after))
+}
+
+/// Handles a flush report by raising `PartitionImage::durability` to the current setting. The report does not cover
+/// replicas in the ELR. The partition epoch increases even if the durability stays, because the leader waits for that.
+fn raise_durability(
+    image: &MetadataImage,
+    topic: &TopicImage,
+    partition: i32,
+    before: &PartitionImage,
+) -> PartitionChange {
+    let durability = before.elr.is_empty().then(|| image.durability_of(&topic.name, &before.replicas));
+    PartitionChange { topic_id: topic.id, partition, durability, ..Default::default() }
 }
 
 fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr) -> Result<(), ErrorCode> {

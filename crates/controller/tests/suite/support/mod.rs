@@ -174,6 +174,7 @@ impl World {
                 recovered: false,
                 log_epoch: None,
                 intact_replica: None,
+                is_flush_report: false,
             }],
         }
     }

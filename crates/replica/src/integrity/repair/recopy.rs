@@ -68,6 +68,7 @@ impl ReplicaManager {
             recovered: false,
             log_epoch: None,
             intact_replica: Some(intact),
+            is_flush_report: false,
         };
         let results = core.link.alter_partition(vec![change]).await.map_err(|failure| failure.to_string())?;
         match results.first().map_or(ErrorCode::UnknownServerError, |result| result.error) {

@@ -332,5 +332,6 @@ fn partition_isr(change: IsrChange) -> PartitionIsr {
         recovered: change.recovered,
         log_epoch: change.log_epoch,
         intact_replica: change.intact_replica,
+        is_flush_report: change.is_flush_report,
     }
 }

@@ -1,6 +1,6 @@
 //! Tracks which committed records a power loss of all nodes could remove.
 
-use raftsman_metadata::Durability;
+use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_replica::sim::ReplicaInspection;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
@@ -34,6 +34,33 @@ impl Observer {
             }
         }
         Ok(())
+    }
+
+    /// Checks a partition that the controller treats as `flushed`, when it begins to do so and after each commit. Its
+    /// replicas stay eligible after a power loss, so they must have flushed all committed records.
+    pub(super) fn check_recorded_durability(&self, at: TopicIdPartition) -> Checked {
+        let state = self.newest_image().and_then(|image| image.partition(at));
+        let Some(state) = state.filter(|state| state.durability == Durability::Flushed) else { return Ok(()) };
+        let end = self.truth.partition(at).end();
+        for member in state.isr.iter().chain(&state.elr) {
+            let flushed = self.flushed_by(*member, at).highest;
+            if flushed < end {
+                let what = format!("{at}: records are committed up to {end}, broker {member} flushed {flushed}");
+                return Err(Violation::new("a flushed partition survives a power loss", what));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a partition whose recorded durability may have risen with the newest image.
+    pub(super) fn check_flush_report(&mut self, at: TopicIdPartition, before: &MetadataImage) -> Checked {
+        let durability = |image: &MetadataImage| image.partition(at).map(|state| state.durability);
+        let after = self.newest_image().and_then(|image| durability(image));
+        if (durability(before), after) != (Some(Durability::Written), Some(Durability::Flushed)) {
+            return Ok(());
+        }
+        self.raised_durabilities += 1;
+        self.check_recorded_durability(at)
     }
 
     /// Whether a `written` topic has committed records outside transactions that some replica has not flushed.

@@ -74,6 +74,7 @@ pub(crate) struct Observer {
     pub undeletes: usize,
     pub size_deletions: u32,
     pub demotions: usize,
+    pub raised_durabilities: usize,
     /// See `Scenario::is_only_slow`.
     pub is_only_slow: bool,
     pub rollbacks: BTreeMap<i32, Rollback>,
@@ -199,6 +200,7 @@ impl Observer {
             let ats: Vec<TopicIdPartition> = self.truth.partitions().map(|(at, _)| *at).collect();
             for at in ats {
                 self.count_reassignment(at, &before, image);
+                self.check_flush_report(at, &before)?;
                 self.check_candidates(at)?;
             }
         }
@@ -377,6 +379,7 @@ impl Observer {
         }
         self.truth.extend(at, marks, &chunks, self.cleanup(at) == Cleanup::Keys)?;
         self.check_transactions_flushed(at, &seen.inspection)?;
+        self.check_recorded_durability(at)?;
         let topic = self.metadata.newest().and_then(|image| image.topic(at.topic_id));
         let (name, offsets) = (topic.map(|topic| &*topic.name), (end, high_watermark));
         match name {
