@@ -77,6 +77,9 @@ fn a_rollback_without_a_witness_loses_to_the_longer_log() {
     let settings = [("min.insync.replicas", "2"), ("replica.high.watermark.checkpoint.interval.ms", "3600000")];
     let (mut cluster, addresses) = start(&settings);
     let (load, snapshot) = write_around_snapshot(&mut cluster, &addresses);
+    // Otherwise broker 3 could leave a full ISR by registering first, and the election would have to wait for broker 2.
+    cluster.node(2).signal(Signal::STOP);
+    cluster.node(CONTROLLER).wait_for_line(&["broker 2 is fenced"]);
     cluster.kill_all_at_once();
     restore(cluster.node(LAST), snapshot);
     [LAST, 3, CONTROLLER].into_iter().for_each(|id| cluster.node(id).start());
