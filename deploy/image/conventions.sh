@@ -1,5 +1,6 @@
 # Debezium's variables, Bitnami's initial controllers, the REST listener of confluent-local and the stock files. For raftsman.sh.
 # shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file and $program, and directories.sh sets $directories
+# shellcheck disable=SC2030,SC2031 # is_complete changes $file only for its own checks
 
 # The variables that images before 0.5.0 ignored.
 CONVENTIONS='^(NODE_ID|BROKER_ID|NODE_ROLE|ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS|KAFKA_INITIAL_CONTROLLERS|KAFKA_REST_LISTENERS)$'
@@ -23,7 +24,7 @@ is_complete() (
 resolve_file() {
     local path="$file" copy=/tmp/raftsman-without-stock.properties name="${file##*/}"
     if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
-    case $path in
+    case $(cd "$(dirname "$path")" 2>/dev/null && pwd)/$name in
         *kraft/"$name") name=kraft/$name ;;
         *config/"$name") ;;
         *) name='' ;;
@@ -39,6 +40,24 @@ resolve_file() {
         path=$copy
     fi
     echo "$path"
+}
+
+# A script that writes its file only if there is none now finds a stock file. The node must not start without its data.
+refuse_stock_file_beside_data() {
+    local found
+    cmp -s "$file" "$STOCK/${file##*/}" || cmp -s "$file" "$STOCK/kraft/${file##*/}" || return 0
+    if any has_data "$directories" || is_on_users_volume "${directories%%,*}"; then return; fi
+    while read -r kind _ volume; do
+        [ "$kind" = rw ] || continue
+        case $volume/ in /proc/* | /sys/* | /dev/*) continue ;; esac
+        for found in "$volume" "$volume"/*; do
+            has_joined "$found" || continue
+            fail "$file is the image's unchanged stock file, whose log.dirs lacks the data in $found. If a script writes" \
+                "that file only when it is missing, make it write the file always. To start empty, unmount $volume"
+        done
+    done <<END
+$(mounts)
+END
 }
 
 # Whether the node has joined its cluster while the variables were ignored. They could change its ID, directory or ports.

@@ -70,6 +70,7 @@ choose_directories
 translate_variables
 keep_advertising_localhost
 if $is_start; then
+    refuse_stock_file_beside_data
     warn_of_unused_volume
     track_anonymous_volume
     if [ -n "${KAFKA_CREATE_TOPICS-}" ]; then create_topics & fi

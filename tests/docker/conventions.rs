@@ -4,7 +4,7 @@ use std::fs;
 
 use raftsman_testkit::raftsman_binary;
 
-use super::container::{Container, JOINED, ROOT, SERVER, assert_started};
+use super::container::{Container, JOINED, ROOT, SERVER, assert_rejected, assert_started};
 
 const VARIABLES: [&str; 5] = [
     "NODE_ID=2",
@@ -99,6 +99,18 @@ fn appended_lines_replace_a_stock_file_if_they_are_complete_or_lead_to_older_dat
         let script = format!("printf '%s\\n' {lines} >>{stock}; /entrypoint.sh server {stock}");
         assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &[&format!("words=server {expected}")]);
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_older_script_never_starts_empty_from_a_stock_file() {
+    let mut container = Container::new();
+    fs::write(container.mount("kafka", "/old").join("meta.properties"), JOINED).unwrap();
+    let run = |script: &str| container.run(ROOT, &[], &["sh", "-ec", &format!("cd /opt/kafka/config; {script}")]);
+    let start = "/entrypoint.sh server server.properties";
+    assert_rejected(run(start), "lacks the data in /old");
+    let appended = run(&format!("echo log.dir=/old >>server.properties; {start}"));
+    assert_started(appended, &["words=server /tmp/raftsman-without-stock.properties"]);
 }
 
 #[test]
