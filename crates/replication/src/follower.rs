@@ -338,6 +338,7 @@ impl Follower {
                 self.disk_full_at = now;
                 effects.push(FollowerEffect::ReportDiskFull { subscription });
             }
+            FollowerState::Subscribing => self.disk_full_at = now,
             FollowerState::DiskFull(_) if has_uncommitted && now >= self.disk_full_at + WATERMARK_CHECK_INTERVAL => {
                 return self.subscribe(effects);
             }

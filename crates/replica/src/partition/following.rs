@@ -186,9 +186,9 @@ impl Partition {
                         // Write the buffered records to the file before subscribing. The subscription reports the log
                         // end offset, and the leader assumes that all records below that offset are written.
                         if !self.write_out(state) {
-                            // The write failed because the disk is full or too many files are open. The follower
-                            // subscribes later.
-                            events.push(FollowerEvent::AppendRejected);
+                            // The follower subscribes later. On a full disk, a quick retry would only repeat the write.
+                            let is_full = self.directory().is_full();
+                            events.push(if is_full { FollowerEvent::DiskFull } else { FollowerEvent::AppendRejected });
                             continue;
                         }
                         let position = (log_end_offset, last_epoch, flushed_offset);
