@@ -78,8 +78,13 @@ impl Server {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
                 let zero_copy = directories.zero_copy.clone();
-                let broker =
-                    BrokerConfig { remote, zero_copy, ..broker_config(&config, &security, directories.cluster_id())? };
+                let has_joined = directories.earlier_life().is_some();
+                let broker = BrokerConfig {
+                    remote,
+                    zero_copy,
+                    has_joined,
+                    ..broker_config(&config, &security, directories.cluster_id())?
+                };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
                 Some(Broker::start(broker, locked, sockets, raftsman_data_path::handlers())?)

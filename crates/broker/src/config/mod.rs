@@ -38,6 +38,8 @@ pub struct BrokerConfig {
     pub node_id: BrokerId,
     /// The cluster id in `meta.properties`; `None` until the broker has first registered.
     pub cluster_id: Option<Arc<str>>,
+    /// Whether the node was a member of its cluster before this start.
+    pub has_joined: bool,
     /// The listeners, built from `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
     pub listeners: Vec<ListenerConfig>,
     /// The listeners whose advertised host depends on the client, because none is configured. The value is this
@@ -166,6 +168,7 @@ impl BrokerConfig {
             authorizer,
             node_id: BrokerId(1),
             cluster_id: None,
+            has_joined: false,
             listeners: Vec::new(),
             automatic_hosts: BTreeMap::new(),
             inter_broker_listener: "PLAINTEXT".into(),

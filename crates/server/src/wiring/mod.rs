@@ -51,6 +51,7 @@ pub(crate) fn broker_config(
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
+        has_joined: false,
         listeners: listeners(config, security)?,
         automatic_hosts: config.listeners.automatic_hosts.clone(),
         inter_broker_security: security.to_brokers.clone(),

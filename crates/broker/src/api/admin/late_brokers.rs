@@ -1,6 +1,7 @@
 //! Adds replicas to the internal topics that were created with lowered defaults, once the third broker has joined.
 //!
-//! A broker does so once after each start, and only if its configuration leaves the replication factor to the default.
+//! A broker does so only if its configuration leaves the replication factor to the default, and only if it is new or has
+//! started in a smaller cluster. Any other restart must not undo an operator's reassignment.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +25,11 @@ const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
+    let mut images = state.metadata.subscribe();
+    while state.metadata.load().broker(state.config.node_id).is_none() && images.changed().await.is_ok() {}
+    if state.config.has_joined && state.metadata.load().brokers.len() >= REPLICAS {
+        return;
+    }
     let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, raftsman_schemas::registry::TOPIC];
     join_all(topics.map(|name| raise_topic(&state, name))).await;
 }
@@ -73,7 +79,8 @@ async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Appends brokers to `replicas`, from the least used racks. Partitions start at different brokers.
+/// Adds brokers to `replicas`, from the least used racks. Partitions start at different brokers, and get different
+/// preferred leaders, so that one broker does not remain the only coordinator.
 fn extended<R: PartialEq>(
     replicas: &[BrokerId],
     brokers: &[BrokerId],
@@ -86,6 +93,8 @@ fn extended<R: PartialEq>(
         let next = unused.min_by_key(|id| replicas.iter().filter(|other| rack(**other) == rack(**id)).count());
         replicas.extend(next);
     }
+    let first = partition % replicas.len().max(1);
+    replicas.rotate_left(first);
     replicas
 }
 
@@ -102,10 +111,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_replicas_go_to_other_racks_and_the_leader_stays() {
+    fn new_replicas_go_to_other_racks_and_preferred_leaders_differ() {
         let brokers = [1, 2, 3, 4, 5].map(BrokerId);
         let replicas = |partition| extended(&[BrokerId(4)], &brokers, partition, |id| id.0 % 3);
         assert_eq!(replicas(0), [4, 2, 3].map(BrokerId));
-        assert_eq!(replicas(2), [4, 3, 5].map(BrokerId));
+        assert_eq!(replicas(2), [5, 4, 3].map(BrokerId));
     }
 }
