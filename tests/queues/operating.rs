@@ -68,11 +68,16 @@ fn queues_that_share_a_dead_letter_topic_count_only_their_own() {
 #[test]
 fn an_applied_queue_is_complete_without_a_worker() {
     let (_cluster, side) = start(&options(1, &[]));
-    side.run("queues create jobs -p 1");
+    side.run("queues create jobs -p 1 --attempts 3");
+    // This group was configured by hand, and need not read the topic of its name.
+    side.create_topic("orders", 1, &[]);
+    let settings = "share.auto.offset.reset=earliest,share.retry.backoff.ms=5,errors.deadletterqueue.topic.name=dlq.o";
+    side.run(&format!("kafka-configs --alter --group orders --add-config {settings}"));
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, side.run("export --only topics,groups")).unwrap();
     side.run("queues delete jobs");
     side.run(&format!("apply {}", file.path().display()));
+    assert!(!side.run("groups list").contains("orders"));
     submit(&side, [job(0)]);
     wait_for_numbers(&side, json!({ "ready": 1 }));
     side.run("groups delete jobs");

@@ -9,7 +9,7 @@ use raftsman_testkit::{WAIT_TIMEOUT, raftsman_binary, wait_until};
 use serde_json::json;
 
 use super::rig::{fail_jobs, options, start, wait_for_numbers, work};
-use crate::links::rig::{Side, assert_has};
+use crate::links::rig::{Side, assert_has, at};
 
 /// Checks that exactly the jobs 0 to `count` are in the queue, by running them.
 fn assert_each_runs_once(side: &Side, count: usize) {
@@ -28,6 +28,43 @@ fn with_queue(side: &Side, steps: impl AsyncFnOnce(&Client, &Queue) -> Result<()
     outcome.expect("the steps succeed");
 }
 
+async fn reset_only_the_record(client: &Client) -> Result<(), QueueError> {
+    Ok(client.alter_share_offsets("jobs.redrive", &[(at("dlq.jobs", 0), 0)].into()).await?)
+}
+
+/// Redrives all dead letters, and stops like a command that is killed between its commit and the update of the record.
+fn leave_batch_in_journal(side: &Side) {
+    with_queue(side, async |client, queue| {
+        let mut killed = Redrive::new(client, queue, RedriveOptions::default()).await?;
+        while killed.step().await? {}
+        reset_only_the_record(client).await
+    });
+}
+
+#[test]
+fn a_reset_includes_the_batch_of_a_killed_redrive() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1 --job-timeout 5m");
+    fail_jobs(&side, 10);
+    leave_batch_in_journal(&side);
+    wait_for_numbers(&side, json!({ "dead_letters": 0 }));
+    side.run("groups reset jobs.redrive --to start");
+    wait_for_numbers(&side, json!({ "dead_letters": 10 }));
+}
+
+#[test]
+fn a_user_without_permissions_for_the_journal_does_not_repeat_a_killed_redrive() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let (_cluster, side) = start(&options(1, &[authorizer, ("allow.everyone.if.no.acl.found", "true")]));
+    side.run("queues create jobs -p 1 --job-timeout 5m");
+    fail_jobs(&side, 10);
+    leave_batch_in_journal(&side);
+    side.run("kafka-acls --add --allow-principal User:admin --operation Read --group jobs.redrive.journal");
+    wait_until("the ACL to apply", WAIT_TIMEOUT, || side.try_run("groups describe jobs.redrive.journal").is_err());
+    assert_has(&side.run("queues redrive jobs"), &["Redrove 0 jobs"]);
+    assert_each_runs_once(&side, 10);
+}
+
 #[test]
 fn the_record_survives_a_kill_a_late_write_and_its_deletion() {
     let (_cluster, side) = start(&options(1, &[]));
@@ -39,7 +76,7 @@ fn the_record_survives_a_kill_a_late_write_and_its_deletion() {
             Redrive::new(client, queue, RedriveOptions { max_jobs: Some(1), ..Default::default() }).await?;
         while killed.step().await? {}
         // This is the state after a kill between the commit and the update of the record.
-        side.run("groups reset jobs.redrive --to start");
+        reset_only_the_record(client).await?;
         assert_has(&side.run("queues redrive jobs --job 0:7"), &["Redrove 1 job"]);
         assert_has(&side.run("queues redrive jobs -n 2"), &["Redrove 2 jobs"]);
         Ok(late.purge(client, Some(&[(0, 0..1)].into())).await?)
@@ -83,7 +120,7 @@ fn redrives_with_and_without_transactions_notice_each_other() {
         let mut killed = Redrive::new(client, queue, limited(3)).await?;
         while killed.step().await? {}
         // Only the journal has the killed redrive's batch.
-        side.run("groups reset jobs.redrive --to start");
+        reset_only_the_record(client).await?;
         while plain.step().await? {}
         let mut paused = Redrive::new(client, queue, RedriveOptions::default()).await?;
         paused.step().await?;

@@ -160,6 +160,8 @@ struct WatchedGroup {
     backlogs: BTreeMap<TopicPartition, Backlog>,
     /// See [`GroupLags::finished`].
     finished: Offsets,
+    /// The jobs that wait for a retry, in all partitions.
+    retrying: i64,
     /// The committed offsets, if the group has no members.
     standalone_offsets: Option<Vec<i64>>,
     /// When these offsets last changed. Consumers that assign their own partitions commit without being members.
@@ -206,8 +208,11 @@ impl Stalls {
             let finished = group.committed.keys().filter_map(|at| Some((at.clone(), lags.finished(group, at)?)));
             let finished = finished.collect_map();
             let has_finished = |at| earlier.finished.get(at).is_some_and(|before| Some(before) < finished.get(at));
-            // A job stops running when it times out, so a hung worker does not count for longer.
+            let retrying = group.jobs.values().map(|jobs| jobs.retrying).sum();
+            // A job stops running when it times out, so a hung worker does not count for longer. A job that fails
+            // between two observations is never seen running.
             let is_working = group.jobs.values().any(|jobs| jobs.running > 0)
+                || retrying > earlier.retrying
                 || !group.waiting.is_empty() && finished.keys().any(has_finished);
             let mut backlogs = BTreeMap::new();
             for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
@@ -233,7 +238,7 @@ impl Stalls {
                     (Some(old), Some(new)) if old != new => Some(now_ms),
                     _ => earlier.standalone_commit_ms,
                 };
-                let watched = WatchedGroup { backlogs, finished, standalone_offsets, standalone_commit_ms };
+                let watched = WatchedGroup { backlogs, finished, retrying, standalone_offsets, standalone_commit_ms };
                 self.groups.insert(group.described.group_id.clone(), watched);
             }
         }
@@ -413,6 +418,7 @@ mod tests {
         let waiting = Jobs { scheduled: Some(5), retrying: 3, behind_key: 2, ..ready };
         assert_eq!(stalled(&|_| queue([ready, waiting])), [(0, 0)]);
         assert_eq!(stalled(&|finished| queue([ready, Jobs { finished, ..waiting }])), []);
+        assert_eq!(stalled(&|retrying| queue([Jobs { retrying, ..ready }, ready])), []);
         assert_eq!(stalled(&|_| queue([ready, Jobs { running: 1, ..ready }])), []);
         assert_eq!(stalled(&|n| queue([Jobs { running: (n < 2).into(), ..ready }, waiting])), [(0, 15_000)]);
         let without_members = |name: &str| {

@@ -203,7 +203,7 @@ async fn read_record(client: &Client, group: &str) -> Result<BTreeMap<TopicParti
 }
 
 /// Turns one error into `None`.
-fn unless<T>(code: ErrorCode, result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+pub(crate) fn unless<T>(code: ErrorCode, result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
     match result {
         Err(error) if error.code() == Some(code) => Ok(None),
         result => result.map(Some),

@@ -3,6 +3,13 @@
 
 use std::ops::Range;
 
+use raftsman_client::{Client, ClientError, Offsets};
+use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
+use raftsman_types::{CollectMap, ErrorCode};
+
+use crate::QueueError;
+use crate::dead_letters::unless;
+
 /// Keeps an entry within the default of `offset.metadata.max.bytes`.
 const MAX_COPIED_RANGES: usize = 100;
 
@@ -29,6 +36,26 @@ impl Entry {
         });
         Some(Entry { batch: ranges.next()??, copy: ranges.collect::<Option<_>>()? })
     }
+}
+
+/// Completes the reset of a share group to `offsets`. If that group is a queue's record, this removes the last batches
+/// of a killed redrive from the journal, where they would still count as redriven.
+pub async fn reset_journal(client: &Client, group: &str, offsets: &Offsets) -> Result<(), QueueError> {
+    let Some(queue) = group.strip_suffix(RECORD_SUFFIX) else { return Ok(()) };
+    let journal = format!("{queue}{JOURNAL_SUFFIX}");
+    let resetting = async {
+        let entries = unless(ErrorCode::GroupAuthorizationFailed, client.offsets_with_metadata(&journal, false).await)?;
+        let has_batch = |text: &str| Entry::decode(text).is_some_and(|entry| !entry.batch.is_empty());
+        let left = entries.into_iter().flatten().filter(|(at, (_, text))| offsets.contains_key(at) && has_batch(text));
+        let empty = left.map(|(at, _)| (at, -1)).collect_map();
+        if empty.is_empty() { Ok(()) } else { client.alter_offsets(&journal, &empty).await }
+    };
+    resetting.await.map_err(|why: ClientError| {
+        QueueError::Message(format!(
+            "group {group} is reset, but the last batch of a killed redrive may still count as redriven: {why}. \
+             Repeat the reset, which needs Read on the group {journal}"
+        ))
+    })
 }
 
 #[cfg(test)]

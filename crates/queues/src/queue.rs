@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftsman_client::any_group::{self, Group, Kind};
-use raftsman_client::{Client, ClientError, ConfigEntry, ConfigResource, OffsetAt, ResourceKind, TopicMetadata};
+use raftsman_client::{
+    Client, ClientError, ConfigEntry, ConfigResource, ConfigSource, OffsetAt, ResourceKind, TopicMetadata,
+};
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_settings::group;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
@@ -34,7 +36,7 @@ impl Queue {
     pub async fn of(client: &Client, name: &str, group: Option<Group>) -> Result<Queue, ClientError> {
         let settings = client.describe_configs(&resource(ResourceKind::Group, name)).await?;
         let mut queue = Queue { name: name.to_owned(), group, settings, lacks_offsets: false };
-        if queue.exists() && queue.topics().is_empty() && queue.starts_at_earliest() {
+        if queue.exists() && queue.topics().is_empty() && queue.starts_at_earliest() && queue.has_all_settings() {
             let topics = client.describe_topics(Some(&[name])).await?.topics;
             queue.lacks_offsets = topics.get(name).is_some_and(|topic| topic.error == ErrorCode::None);
         }
@@ -52,6 +54,19 @@ impl Queue {
 
     pub(crate) fn starts_at_earliest(&self) -> bool {
         value(&self.settings, group::SHARE_AUTO_OFFSET_RESET.name()) == Some("earliest")
+    }
+
+    /// Whether the group has every setting that `raftsman queues create` writes. Only then does it read the topic of its
+    /// name. A group that was configured by hand can read any topic.
+    fn has_all_settings(&self) -> bool {
+        let names = [
+            group::SHARE_ISOLATION_LEVEL.name(),
+            group::SHARE_DELIVERY_COUNT_LIMIT.name(),
+            group::SHARE_RETRY_BACKOFF_MS.name(),
+            group::SHARE_RECORD_LOCK_DURATION_MS.name(),
+            group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE.name(),
+        ];
+        names.iter().all(|name| self.settings.iter().any(|it| it.name == *name && it.source == ConfigSource::GROUP))
     }
 
     pub fn topics(&self) -> BTreeSet<&str> {

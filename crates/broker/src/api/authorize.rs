@@ -4,6 +4,7 @@
 use raftsman_metadata::{Authorizer, MetadataImage, ResourceType};
 pub use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::Request;
+use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_types::ErrorCode;
 
 use super::{CloseReason, Context, Node};
@@ -64,6 +65,16 @@ impl<S: Node> Context<S> {
         self.assert_declared(first.0, first.1.resource_type());
         self.assert_declared(second.0, second.1.resource_type());
         self.run_authorizer(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
+    }
+
+    /// Whether the caller may find a group's coordinator and fetch its offsets. A redrive's journal has the last part of
+    /// the redrive's record, so a caller who read only the record would repeat jobs.
+    pub fn may_fetch_offsets(&self, group: &str) -> bool {
+        let own = (Operation::Describe, Resource::Group(group));
+        match group.strip_suffix(JOURNAL_SUFFIX).map(|queue| format!("{queue}{RECORD_SUFFIX}")) {
+            Some(record) => self.is_authorized_by_either((Operation::Describe, Resource::Group(&record)), own),
+            None => self.is_authorized(own.0, own.1),
+        }
     }
 
     /// Whether the caller has the permission on some resource of the type. A denial is logged.

@@ -89,6 +89,9 @@ pub fn plan(spec: &Spec, state: &State, prunes: bool) -> Plan {
     }
     if let Some(groups) = &spec.groups {
         plan.section(groups, &state.groups, prunes, Scope::Group, Subject::Group);
+        let is_unused =
+            |subject: &Subject| matches!(subject, Subject::Group(name) if state.unused_groups.contains(name));
+        plan.changes.iter_mut().filter(|change| is_unused(&change.subject)).for_each(|change| change.risk = None);
     }
     if let Some(quotas) = &spec.quotas {
         plan.section(quotas, &state.quotas, prunes, Scope::Quota, Subject::Quota);

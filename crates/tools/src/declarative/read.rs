@@ -13,7 +13,8 @@ use raftsman_settings::node;
 use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
-use super::spec::{Spec, Topic, is_internal};
+use super::risk;
+use super::spec::{Settings, Spec, Topic, is_internal};
 use super::state::{Config, Identity, State, TopicState};
 use super::values::{Scope, boolean, is_throttle, normalize_entity};
 use crate::failure::Failure;
@@ -90,6 +91,7 @@ impl<'a> Reader<'a> {
             names.retain(|name| !groups.contains_key(name));
             names.extend(groups.keys().cloned());
             reader.read_groups(&names).await?;
+            reader.find_unused_groups(groups).await;
         }
         if let Some(acls) = spec.acls.as_ref().filter(|acls| prunes || !acls.is_empty()) {
             reader.read_acls().await?;
@@ -262,6 +264,21 @@ impl<'a> Reader<'a> {
     pub async fn read_groups(&mut self, names: &[String]) -> Result<(), Failure> {
         self.state.groups = self.read_configs(ResourceKind::Group, names).await?;
         Ok(())
+    }
+
+    /// Asks only for the groups whose first settings would need a flag. After any error, a group counts as used.
+    async fn find_unused_groups(&mut self, wanted: &BTreeMap<String, Settings>) {
+        for (name, settings) in wanted {
+            let Some(present) = self.state.groups.get(name).filter(|it| it.overrides.is_empty()) else { continue };
+            if !settings.iter().any(|(key, value)| risk::of_setting(Scope::Group, key, present, Some(value)).is_some())
+            {
+                continue;
+            }
+            let described = self.client.describe_share_group(name).await;
+            if described.is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound)) {
+                self.state.unused_groups.insert(name.clone());
+            }
+        }
     }
 
     async fn read_configs(

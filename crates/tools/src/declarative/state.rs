@@ -14,6 +14,8 @@ use super::values::Scope;
 pub struct State {
     pub topics: BTreeMap<String, TopicState>,
     pub groups: BTreeMap<String, Config>,
+    /// The names that are known to have neither settings nor a share group, so that no setting can lose jobs.
+    pub unused_groups: BTreeSet<String>,
     /// `None` if the cluster has no authorizer.
     pub acls: Option<BTreeSet<Acl>>,
     /// `allow.everyone.if.no.acl.found`, if it is known.

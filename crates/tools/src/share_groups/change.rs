@@ -53,6 +53,7 @@ async fn new_offsets(
     let offsets = moved_offsets(client, group, partitions, target, &current).await?;
     if arguments.groups.reset.execute && !offsets.is_empty() {
         client.alter_share_offsets(group, &offsets).await?;
+        raftsman_queues::reset_journal(client, group, &offsets).await?;
     }
     Ok(offsets)
 }

@@ -69,6 +69,7 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
     confirm(arguments.yes, &format!("Reset group {name} on {servers}"))?;
     let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map();
     group.map_or(Kind::Consumer, |group| group.kind).alter_offsets(client, name, &offsets).await?;
+    raftsman_queues::reset_journal(client, name, &offsets).await?;
     complain!("Reset {} of group {name}.", count(offsets.len(), "offset"));
     Ok(())
 }

@@ -67,7 +67,9 @@ fn authorize(ctx: &Context, key_type: i8, key: &str) -> Result<(), LookupError> 
         SHARE => (Operation::ClusterAction, Resource::Cluster),
         _ => return Ok(()),
     };
-    match ctx.is_authorized(operation, resource) {
+    let is_allowed =
+        if key_type == GROUP { ctx.may_fetch_offsets(key) } else { ctx.is_authorized(operation, resource) };
+    match is_allowed {
         true => Ok(()),
         false => Err(reject(resource.rejection(), resource.denial_message())),
     }

@@ -66,7 +66,7 @@ async fn fetch(
     ask: fn(OffsetFetchRequestGroup) -> Request,
     version: i16,
 ) -> Result<OffsetFetchResponseGroup, CloseReason> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id)) {
+    if !ctx.may_fetch_offsets(&group.group_id) {
         return response(ask(group).rejection(version, ErrorCode::GroupAuthorizationFailed));
     }
     let image = ctx.state.metadata.load();

@@ -117,7 +117,9 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
     }
     let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
     let offsets: Offsets = offsets.into_iter().map(entry).collect_map();
-    outcome(Kind::look_up(&user.client, name).await?.alter_offsets(&user.client, name, &offsets).await)
+    let response = outcome(Kind::look_up(&user.client, name).await?.alter_offsets(&user.client, name, &offsets).await)?;
+    raftsman_queues::reset_journal(&user.client, name, &offsets).await?;
+    Ok(response)
 }
 
 pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {

@@ -66,7 +66,7 @@ pub async fn redrive(client: &Client, arguments: &Redrive, format: Format) -> Re
         say!("{} {} to {name}.", if arguments.dry_run { "Would redrive" } else { "Redrove" }, count(redriven, "job"));
     }
     outcome?;
-    if let Some(code) = signals.exit_code() {
+    if let Some(code) = signals.exit_code().filter(|_| run.remaining() > 0) {
         complain!(
             "Interrupted with {} left; repeat the command to continue.",
             count(run.remaining() as usize, "dead letter")
