@@ -32,8 +32,22 @@ type Outcome = Result<(Caller, Instant), (StatusCode, &'static str)>;
 pub(crate) struct BearerTokens {
     listeners: Vec<Arc<SaslServer>>,
     cache: Mutex<HashMap<Key, (Identity, Instant)>>,
-    /// A metadata version, and whether it has a DENY for a group.
-    group_denial: Mutex<(u64, bool)>,
+    group_denials: GroupDenials,
+}
+
+/// A metadata version, and whether it has a DENY for a group. A node that ignores groups would miss that DENY.
+#[derive(Default)]
+pub(crate) struct GroupDenials(Mutex<(u64, bool)>);
+
+impl GroupDenials {
+    pub fn exist_in(&self, image: &MetadataImage) -> bool {
+        let (version, has_denial) = &mut *self.0.lock();
+        if std::mem::replace(version, image.version) != image.version {
+            *has_denial =
+                image.acls.iter().any(|(_, acl)| acl.permission == Permission::Deny && acl.user_group().is_some());
+        }
+        *has_denial
+    }
 }
 
 impl BearerTokens {
@@ -54,7 +68,7 @@ impl BearerTokens {
     }
 
     fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
-        if self.would_miss_denial(image) {
+        if self.listeners.iter().any(|listener| !listener.has_groups_claim()) && self.group_denials.exist_in(image) {
             let why = "an ACL denies access to a group, but this node ignores the groups of tokens: set \
                        sasl.oauthbearer.groups.claim.name on all nodes";
             return Err((StatusCode::UNAUTHORIZED, why));
@@ -71,18 +85,6 @@ impl BearerTokens {
         check_cluster(image, &identity).map_err(|why| (StatusCode::SERVICE_UNAVAILABLE, why))?;
         let expires = Instant::now() + time_left(&identity);
         Ok((Caller { principal: Principal::User(identity.name), groups: identity.groups, ..caller.clone() }, expires))
-    }
-
-    fn would_miss_denial(&self, image: &MetadataImage) -> bool {
-        if self.listeners.iter().all(|listener| listener.has_groups_claim()) {
-            return false;
-        }
-        let (version, has_denial) = &mut *self.group_denial.lock();
-        if std::mem::replace(version, image.version) != image.version {
-            *has_denial =
-                image.acls.iter().any(|(_, acl)| acl.permission == Permission::Deny && acl.user_group().is_some());
-        }
-        *has_denial
     }
 
     fn check(&self, caller: &Caller, token: &str) -> Result<Identity, TokenRejection> {

@@ -116,14 +116,19 @@ impl NodeSecurity {
         }
         self.single_sign_on = SingleSignOn::load(config, names.clone())?;
         let servers = || self.listeners.values().filter_map(|listener| listener.sasl.as_ref());
-        let has_groups = servers().any(|server| server.has_groups_claim())
-            || self.single_sign_on.as_ref().is_some_and(|it| it.rules.groups_claim.is_some())
-            || config.settings.text(node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME).is_some_and(|name| !name.is_empty());
+        let claim = node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME;
+        let has_claim = config.settings.text(claim).is_some_and(|name| !name.is_empty());
+        if !has_claim && servers().any(|server| server.has_groups_claim()) {
+            let why =
+                "a listener's own groups claim only overrides it, and `raftsman health` compares it between nodes";
+            return Err(ConfigError::Missing { key: claim.name(), why: why.to_owned() });
+        }
+        let has_groups = has_claim || self.single_sign_on.as_ref().is_some_and(|it| it.rules.groups_claim.is_some());
         for (name, listener) in &self.listeners {
             if has_groups && listener.sasl.as_ref().is_some_and(|it| it.takes_signed_tokens() && !it.has_groups_claim())
             {
                 let why = format!("this node uses groups, but the listener {name} would ignore their DENY ACLs");
-                return Err(ConfigError::Missing { key: node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name(), why });
+                return Err(ConfigError::Missing { key: claim.name(), why });
             }
         }
         servers().for_each(|server| server.use_node_facts(names.clone(), has_groups));

@@ -134,6 +134,16 @@ fn a_node_whose_listener_would_ignore_its_groups_does_not_start() {
 }
 
 #[test]
+fn a_node_with_a_claim_for_only_one_listener_does_not_start() {
+    let mut rig = Rig::prepare(1);
+    let node = rig.cluster.node(1);
+    node.unset(CLAIM);
+    node.set(&format!("listener.name.plaintext.{CLAIM}"), "groups");
+    let output = node.start_expecting_failure();
+    assert!(output.contains("a listener's own groups claim"), "{output}");
+}
+
+#[test]
 fn a_broker_without_the_claim_is_reported_and_rejects_bearer_tokens_once_a_group_is_denied() {
     let mut rig = Rig::prepare(2);
     rig.cluster.node(1).unset(CLAIM);

@@ -83,6 +83,9 @@ impl Logins {
             let mut sessions = self.sessions.lock();
             if let Some(name) = sessions.user(token, |user| credential_of(image, user), Instant::now()) {
                 let claims = sessions.claims(token);
+                if let Some(party) = self.relying_party.as_ref().filter(|_| claims.is_some()) {
+                    party.check_groups_claim(image).map_err(|why| self.demand(headers, Some(why)))?;
+                }
                 let groups = claims.as_ref().map(|claims| claims.identity.groups.clone()).unwrap_or_default();
                 let user = Caller { principal: Principal::User(name), groups, ..caller.clone() };
                 return Ok((user, Some(HasSession(claims))));
@@ -101,6 +104,10 @@ impl Logins {
         let message = match self.passwords.is_empty() {
             false => "log in with a user of this cluster",
             true if self.relying_party.is_some() => "log in with single sign-on",
+            true if !self.bearer_tokens.is_empty() => {
+                "this cluster has no users with passwords, so the console needs single sign-on or a client certificate, \
+                 and its API a bearer token: see `raftsman docs identity-provider`"
+            }
             true => {
                 "this cluster has no users with passwords, so the console needs a client certificate: give it TLS with \
                  listener.name.console.ssl.keystore.location and listener.name.console.ssl.client.auth=required, and \

@@ -14,6 +14,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use parking_lot::Mutex;
 use raftsman_config::SingleSignOn;
+use raftsman_metadata::MetadataImage;
 use raftsman_net::{Attempt, AuthenticationLog, OidcError};
 use raftsman_sasl::{Discovery, IdToken, Identity, Rejection, TokenRequest};
 use raftsman_types::Caller;
@@ -24,7 +25,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::pending::{LIFETIME_SECONDS, PendingLogin};
 use super::sessions::SINGLE_SIGN_ON_LIFETIME;
 use super::{cookies, logins_of, read_json};
-use crate::bearer::check_cluster;
+use crate::bearer::{GroupDenials, check_cluster};
 use crate::console::Shared;
 use crate::console::response::{Failure, Json};
 use crate::passwords::credential_of;
@@ -38,6 +39,7 @@ pub(super) struct RelyingParty {
     discovery: Mutex<Option<(Arc<Discovery>, Instant)>>,
     waiting: Semaphore,
     log: AuthenticationLog,
+    group_denials: GroupDenials,
 }
 
 #[derive(Deserialize)]
@@ -82,7 +84,13 @@ impl From<OidcError> for LoginError {
 impl RelyingParty {
     pub fn new(config: SingleSignOn) -> RelyingParty {
         let waiting = Semaphore::new(MAX_WAITING_LOGINS);
-        RelyingParty { config, discovery: Mutex::default(), waiting, log: AuthenticationLog::default() }
+        RelyingParty {
+            config,
+            discovery: Mutex::default(),
+            waiting,
+            log: AuthenticationLog::default(),
+            group_denials: GroupDenials::default(),
+        }
     }
 
     pub fn console_url(&self) -> &str {
@@ -179,6 +187,15 @@ impl RelyingParty {
         Ok(token.ok_or_else(|| "the response of its token endpoint has no id_token".to_owned())?)
     }
 
+    /// Checks that no group's DENY would be missed. An ACL can be added at any time, so sessions need this check too.
+    pub fn check_groups_claim(&self, image: &MetadataImage) -> Result<(), &'static str> {
+        if self.config.rules.groups_claim.is_none() && self.group_denials.exist_in(image) {
+            return Err("an ACL denies access to a group, but this console ignores the groups of its users: set \
+                        sasl.oauthbearer.groups.claim.name on all nodes");
+        }
+        Ok(())
+    }
+
     fn report(&self, caller: &Caller, LoginError(status, rejection): LoginError) -> Failure {
         self.log.log_failure(attempt(caller), rejection.name.as_deref(), &rejection.reason);
         Failure::new(status, rejection.reason)
@@ -190,10 +207,13 @@ fn attempt(caller: &Caller) -> Attempt<'_> {
 }
 
 /// Admits only users whom the cluster knows. Otherwise `User:*` would mean every account of a public provider.
-fn admit(console: &Shared, claims: IdToken) -> Result<IdToken, LoginError> {
+fn admit(console: &Shared, party: &RelyingParty, claims: IdToken) -> Result<IdToken, LoginError> {
     let image = console.metadata.load();
     check_cluster(&image, &claims.identity).map_err(unavailable)?;
     let Identity { name, groups, .. } = &claims.identity;
+    party
+        .check_groups_claim(&image)
+        .map_err(|why| LoginError(StatusCode::UNAUTHORIZED, Rejection::because(why).of(name)))?;
     let is_super_user = console.authorizer.settings().is_some_and(|settings| settings.super_users.contains(name));
     if is_super_user || image.acls.allow_by_name(name, groups) {
         return Ok(claims);
@@ -239,7 +259,7 @@ pub(crate) async fn finish(
     let pending = PendingLogin::resume(cookie, &redirect.state, SystemTime::now().into());
     let pending = pending.map_err(|why| party.report(&caller, rejected(why)))?;
     let used_up = (SET_COOKIE, party.cookie("", 0));
-    let claims = match party.authenticate(&pending, &redirect).await.and_then(|claims| admit(&console, claims)) {
+    let claims = match party.authenticate(&pending, &redirect).await.and_then(|claims| admit(&console, party, claims)) {
         Ok(claims) => claims,
         Err(error) => return Ok(([used_up], party.report(&caller, error)).into_response()),
     };
