@@ -3,11 +3,11 @@
 //! A provider may accept each refresh token only once, and end the login if it sees one again (RFC 9700, section 4.14).
 //! So all commands renew the tokens under one file lock.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::{Duration, SystemTime};
 
 use raftsman_net::runtime::boxed;
@@ -17,7 +17,8 @@ use raftsman_settings::node;
 use raftsman_types::WallTime;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::time::timeout;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::{sleep, timeout};
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -25,11 +26,20 @@ use crate::private_file::write_private;
 
 /// The client property that names the file.
 pub(crate) const CREDENTIALS_FILE: &str = "raftsman.login.file";
-/// A command waits for its renewal, because exiting would lose the new refresh token. So an earlier renewal would let
-/// a stalled provider block a token that is still good.
+/// Until this long before the token expires, commands do not contact the provider.
 const RENEWAL_MARGIN_MS: i64 = 30_000;
-/// Shorter than a connection's timeout, whose message names only the broker.
+/// How long a valid token waits for its renewal. Shorter than a connection's timeout, whose message names only the
+/// broker.
 const SLOW_RENEWAL: Duration = Duration::from_secs(2);
+const LOCK_RETRY: Duration = Duration::from_millis(20);
+
+/// Locked from sending a refresh token until its successor is saved.
+static ROTATION: Mutex<()> = Mutex::const_new(());
+
+/// Call this before the runtime ends. Otherwise the new refresh token could be lost, and the login with it.
+pub(crate) async fn finish_renewal() {
+    drop(ROTATION.lock().await);
+}
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SavedCredentials {
@@ -57,6 +67,10 @@ pub(crate) struct Tokens {
 
 fn now_ms() -> i64 {
     WallTime::from(SystemTime::now()).0
+}
+
+fn denied(failure: Failure) -> io::Error {
+    io::Error::new(ErrorKind::PermissionDenied, failure.to_string())
 }
 
 impl Tokens {
@@ -96,23 +110,17 @@ impl ProviderOptions {
         OidcProvider::new(&self.issuer, &ssl, self.proxy.as_deref())
     }
 
-    async fn renew(&self, old: &Tokens) -> Result<Tokens, OidcError> {
+    /// The caller keeps the returned lock until it has saved the tokens.
+    async fn renew(&self, old: &Tokens) -> Result<(Tokens, MutexGuard<'static, ()>), OidcError> {
         let token = old.refresh_token.as_deref().ok_or_else(|| "it has no refresh token".to_owned())?;
         let provider = self.open()?;
         let form = [("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", &self.client_id)];
-        let response = provider.post(provider.discover().await?.endpoint("token_endpoint")?, None, &form).await?;
+        let discovery = provider.discover().await?;
+        let rotation = ROTATION.lock().await;
+        let response = provider.post(discovery.endpoint("token_endpoint")?, None, &form).await?;
         let mut new = Tokens::read(&response)?;
         new.refresh_token.get_or_insert_with(|| token.to_owned());
-        Ok(new)
-    }
-
-    async fn renew_with_notice(&self, old: &Tokens) -> Result<Tokens, OidcError> {
-        let mut renewal = Box::pin(self.renew(old));
-        if let Ok(result) = timeout(SLOW_RENEWAL, &mut renewal).await {
-            return result;
-        }
-        complain!("Waiting for the identity provider {} to renew the login", self.issuer);
-        renewal.await
+        Ok((new, rotation))
     }
 
     /// RFC 7009.
@@ -138,8 +146,7 @@ impl CredentialsFile {
     pub fn credentials(self) -> SaslCredentials {
         SaslCredentials::supplied_bearer(Arc::new(move || {
             let file = self.clone();
-            // In a task of its own, a renewal is saved even if the connection that asked for it times out.
-            boxed(async { tokio::spawn(boxed(async move { file.current_token().await })).await? })
+            boxed(async move { file.current_token().await })
         }))
     }
 
@@ -163,36 +170,68 @@ impl CredentialsFile {
     pub async fn lock(&self) -> Result<File, Failure> {
         let path = self.0.with_extension("lock");
         let failed = Failure::system(format!("cannot lock {}", path.display()));
-        let locking = tokio::task::spawn_blocking(move || {
-            let file = OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
-            file.lock().map(|()| file)
-        });
-        locking.await.map_err(io::Error::from).flatten().map_err(failed)
+        let locking = async {
+            let file = OpenOptions::new().append(true).create(true).mode(0o600).open(&path)?;
+            // A thread that is blocked in `File::lock` would keep the command from exiting.
+            loop {
+                match file.try_lock() {
+                    Ok(()) => return Ok(file),
+                    Err(TryLockError::WouldBlock) => sleep(LOCK_RETRY).await,
+                    Err(TryLockError::Error(error)) => return Err(error),
+                }
+            }
+        };
+        locking.await.map_err(failed)
+    }
+
+    fn login_command(&self) -> String {
+        format!("`raftsman login --profile {}`", self.0.file_stem().unwrap_or_default().display())
+    }
+
+    fn read_login(&self) -> io::Result<(ProviderOptions, Tokens)> {
+        match self.read().map_err(denied)? {
+            Some(SavedCredentials { provider, tokens: Some(tokens) }) => Ok((provider, tokens)),
+            _ => Err(denied(Failure::Message(format!("you are not logged in: run {}", self.login_command())))),
+        }
     }
 
     /// # Errors
     /// The kind is `PermissionDenied` unless a retry may help.
     pub async fn current_token(&self) -> io::Result<Arc<str>> {
-        let denied = |failure: Failure| io::Error::new(ErrorKind::PermissionDenied, failure.to_string());
-        let command = format!("`raftsman login --profile {}`", self.0.file_stem().unwrap_or_default().display());
-        let _lock = self.lock().await.map_err(denied)?;
-        let Some(SavedCredentials { provider, tokens: Some(old) }) = self.read().map_err(denied)? else {
-            return Err(denied(Failure::Message(format!("you are not logged in: run {command}"))));
-        };
+        let (provider, old) = self.read_login()?;
         if now_ms() < old.renew_at_ms {
             return Ok(old.access_token.into());
         }
-        match provider.renew_with_notice(&old).await {
-            Ok(new) => {
+        // In a task of its own, a renewal is saved even if nobody waits for it.
+        let file = self.clone();
+        let mut renewal = tokio::spawn(boxed(async move { file.renewed_token().await }));
+        if let Ok(renewed) = timeout(SLOW_RENEWAL, &mut renewal).await {
+            return renewed?;
+        }
+        static NOTICE: Once = Once::new();
+        NOTICE.call_once(|| complain!("Waiting for the identity provider {} to renew the login", provider.issuer));
+        if now_ms() < old.expires_at_ms { Ok(old.access_token.into()) } else { renewal.await? }
+    }
+
+    async fn renewed_token(&self) -> io::Result<Arc<str>> {
+        let _lock = self.lock().await.map_err(denied)?;
+        let (provider, old) = self.read_login()?;
+        // Another command may have renewed the tokens meanwhile.
+        if now_ms() < old.renew_at_ms {
+            return Ok(old.access_token.into());
+        }
+        match provider.renew(&old).await {
+            Ok((new, _rotation)) => {
                 let token = new.access_token.as_str().into();
                 self.write(&SavedCredentials { provider, tokens: Some(new) }).map_err(denied)?;
                 Ok(token)
             }
-            Err(error) if error.code.is_none() && now_ms() < old.expires_at_ms => {
+            Err(error) if (error.code.is_none() || !error.is_final) && now_ms() < old.expires_at_ms => {
                 complain!("WARN the login expires soon, and cannot be renewed: {error}");
                 Ok(old.access_token.into())
             }
             Err(error) if error.is_final => {
+                let command = self.login_command();
                 Err(denied(Failure::Message(format!("the login cannot be renewed: {error}; run {command}"))))
             }
             Err(error) => Err(io::Error::other(format!("the login cannot be renewed: {error}"))),

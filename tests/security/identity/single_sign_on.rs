@@ -2,7 +2,9 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use raftsman_testkit::{Need, Password, RunningCommand, WAIT_TIMEOUT, http, python, require};
+use raftsman_testkit::{
+    Need, Password, RunningCommand, WAIT_TIMEOUT, http, python, require, wait_until, wait_until_some,
+};
 use serde_json::{Value, json};
 
 use super::provider::{CLIENT_SECRET, Company};
@@ -114,6 +116,24 @@ fn wrong_redirects_and_id_tokens_are_rejected_with_their_cause() {
 
 #[test]
 #[ignore = "needs Node.js"]
+fn a_console_without_a_groups_claim_admits_nobody_once_a_group_is_denied() {
+    let mut company = Company::prepare();
+    company.cluster.node(1).unset("sasl.oauthbearer.groups.claim.name");
+    company.cluster.start_nodes();
+    add_acls(&company.cluster, "--allow-principal User:ann --topic orders");
+    let log_in = || {
+        let (cookie, redirect) = begin(&company);
+        console(&company, "sso-finish", &cookie, &redirect)
+    };
+    let session = cookie_of(&wait_until_some("a login", WAIT_TIMEOUT, || Some(log_in()).filter(|it| it.status == 200)));
+    add_acls(&company.cluster, "--deny-principal Group:staff --topic orders");
+    let is_rejected = |response: http::Response| response.status == 401 && response.body.contains("groups.claim.name");
+    wait_until("the session to end", WAIT_TIMEOUT, || is_rejected(console(&company, "topics", &session, &Value::Null)));
+    assert!(is_rejected(log_in()));
+}
+
+#[test]
+#[ignore = "needs Node.js"]
 fn a_node_starts_and_accepts_passwords_while_the_provider_is_stalled() {
     let mut company = Company::prepare();
     company.set(&json!({ "isStalled": true }));
@@ -194,14 +214,14 @@ fn after_the_device_flow_commands_need_no_flags_and_renew_the_token_once() {
     let [renewal, expiry] = ["renew_at_ms", "expires_at_ms"].map(|key| saved["tokens"][key].as_i64().unwrap());
     assert_eq!(expiry - renewal, 30_000, "until then, commands do not depend on the provider");
     saved["tokens"]["renew_at_ms"] = 0.into();
-    saved["tokens"]["access_token"] = "outdated".into();
     std::fs::write(&path, saved.to_string()).unwrap();
     company.set(&json!({ "isStalled": true }));
-    let mut stalled = start("login --print-token");
-    stalled
-        .wait_for("the cause", WAIT_TIMEOUT, |text| text.contains("Waiting for the identity provider").then_some(()));
-    drop(stalled);
+    let listed = run("topics list").unwrap();
+    assert!(listed.contains("Waiting for the identity provider") && listed.contains("orders"), "{listed}");
     company.set(&json!({ "isStalled": false }));
+    saved["tokens"]["expires_at_ms"] = 0.into();
+    saved["tokens"]["access_token"] = "outdated".into();
+    std::fs::write(&path, saved.to_string()).unwrap();
     for listed in ["topics list"; 4].map(start).map(finish).map(Result::unwrap) {
         assert!(listed.contains("orders") && !listed.contains("salaries") && !listed.contains("WARN"), "{listed}");
     }

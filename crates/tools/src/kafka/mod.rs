@@ -41,5 +41,10 @@ use crate::failure::Failure;
 
 /// Runs a tool on a runtime of one thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let work = async {
+        let result = work.await;
+        crate::saved_credentials::finish_renewal().await;
+        result
+    };
     raftsman_net::runtime::run(work).map_err(Failure::system("cannot start a runtime"))?
 }

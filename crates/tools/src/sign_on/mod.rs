@@ -118,7 +118,9 @@ impl LogInArguments {
     /// The profile's `security.protocol` after the login.
     fn protocol(&self, name: &str, profile: &Properties) -> Result<&'static str, Failure> {
         let present = profile.resolved("security.protocol")?.unwrap_or_default().to_ascii_uppercase();
-        if present.starts_with("SASL") && profile.get(CREDENTIALS_FILE).is_none() {
+        let has_certificate =
+            ["ssl.keystore.location", "ssl.keystore.key"].iter().any(|key| profile.get(key).is_some());
+        if (present.starts_with("SASL") || has_certificate) && profile.get(CREDENTIALS_FILE).is_none() {
             return Err(Failure::Usage(format!(
                 "profile {name} has other credentials: create a new profile for the login"
             )));
