@@ -386,8 +386,11 @@ impl Partition {
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));
-        let durability = if is_ready { view.durability } else { Durability::Flushed };
-        LeadershipView { durability, ..view }
+        if is_ready {
+            view
+        } else {
+            LeadershipView { durability: Durability::Flushed, awaits_flush_report: false, ..view }
+        }
     }
 
     /// Writes the records that are buffered in memory to the log files. Returns whether the write succeeded.

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
-use raftsman_metadata::ConfigResource;
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_metadata::{ConfigResource, Durability};
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
@@ -224,7 +225,10 @@ fn unwritten_records_are_not_acked_as_written() {
     cluster.controller.change(|image| {
         let settings = [("durability".into(), "written".into())];
         image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
+        image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 6);
     });
+    let partition_epoch = cluster.controller.partition().partition_epoch.next();
+    cluster.controller.change_partition(|partition| partition.durability = Durability::Written);
     assert_eq!(cluster.state(1).high_watermark, 1, "a kill would leave nothing of it");
     disk.set_capacity(None);
     cluster.committed(1, waiting, Duration::from_secs(60)).unwrap();
@@ -233,6 +237,7 @@ fn unwritten_records_are_not_acked_as_written() {
     // still works.
     cluster.produce(1, Acks::All, &["b"]).unwrap();
     assert_eq!(cluster.controller.offline(), []);
+    assert_eq!(cluster.controller.partition().partition_epoch, partition_epoch, "the leader has sent a flush report");
 }
 
 /// A follower has a batch buffered in memory when the topic changes to `durability=written`. The follower must keep

@@ -54,9 +54,8 @@ impl Observer {
 
     /// Checks a partition whose recorded durability may have risen with the newest image.
     pub(super) fn check_flush_report(&mut self, at: TopicIdPartition, before: &MetadataImage) -> Checked {
-        let durability = |image: &MetadataImage| image.partition(at).map(|state| state.durability);
-        let after = self.newest_image().and_then(|image| durability(image));
-        if (durability(before), after) != (Some(Durability::Written), Some(Durability::Flushed)) {
+        let after = self.newest_image().and_then(|image| image.partition(at));
+        if !before.partition(at).zip(after).is_some_and(|(before, after)| before.durability < after.durability) {
             return Ok(());
         }
         self.raised_durabilities += 1;
