@@ -79,12 +79,8 @@ impl Server {
                 let locked = directories.take_locked(&config.log_dirs);
                 let zero_copy = directories.zero_copy.clone();
                 let has_joined = directories.earlier_life().is_some();
-                let broker = BrokerConfig {
-                    remote,
-                    zero_copy,
-                    has_joined,
-                    ..broker_config(&config, &security, directories.cluster_id())?
-                };
+                let broker = broker_config(&config, &security, directories.cluster_id())?;
+                let broker = BrokerConfig { remote, zero_copy, has_joined, ..broker };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
                 Some(Broker::start(broker, locked, sockets, raftsman_data_path::handlers())?)

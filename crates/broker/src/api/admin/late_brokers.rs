@@ -93,6 +93,7 @@ fn extended<R: PartialEq>(
         let next = unused.min_by_key(|id| replicas.iter().filter(|other| rack(**other) == rack(**id)).count());
         replicas.extend(next);
     }
+    replicas.sort_unstable();
     let first = partition % replicas.len().max(1);
     replicas.rotate_left(first);
     replicas
@@ -114,7 +115,9 @@ mod tests {
     fn new_replicas_go_to_other_racks_and_preferred_leaders_differ() {
         let brokers = [1, 2, 3, 4, 5].map(BrokerId);
         let replicas = |partition| extended(&[BrokerId(4)], &brokers, partition, |id| id.0 % 3);
-        assert_eq!(replicas(0), [4, 2, 3].map(BrokerId));
-        assert_eq!(replicas(2), [5, 4, 3].map(BrokerId));
+        assert_eq!(replicas(0), [2, 3, 4].map(BrokerId));
+        assert_eq!(replicas(2), [5, 3, 4].map(BrokerId));
+        let preferred = |partition| extended(&[BrokerId(1)], &brokers[..3], partition, |_| ())[0];
+        assert_eq!([0, 1, 2].map(preferred), brokers[..3]);
     }
 }
