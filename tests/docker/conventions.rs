@@ -105,11 +105,16 @@ fn appended_lines_replace_a_stock_file_if_they_are_complete_or_lead_to_older_dat
 #[ignore = "needs root"]
 fn an_older_script_never_starts_empty_from_a_stock_file() {
     let mut container = Container::new();
-    fs::write(container.mount("kafka", "/old").join("meta.properties"), JOINED).unwrap();
+    container.mount("own", "/var/lib/raftsman");
+    let data = container.mount("kafka", "/old").join("kafka/logs");
+    fs::create_dir_all(&data).unwrap();
+    fs::write(data.join("meta.properties"), JOINED).unwrap();
     let run = |script: &str| container.run(ROOT, &[], &["sh", "-ec", &format!("cd /opt/kafka/config; {script}")]);
     let start = "/entrypoint.sh server server.properties";
-    assert_rejected(run(start), "lacks the data in /old");
-    let appended = run(&format!("echo log.dir=/old >>server.properties; {start}"));
+    for before in ["true", "echo num.partitions=2 >>server.properties"] {
+        assert_rejected(run(&format!("{before}; {start}")), "without the data in /old/kafka/logs");
+    }
+    let appended = run(&format!("echo log.dir=/old/kafka/logs >>server.properties; {start}"));
     assert_started(appended, &["words=server /tmp/raftsman-without-stock.properties"]);
 }
 
