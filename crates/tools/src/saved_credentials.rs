@@ -184,21 +184,21 @@ impl CredentialsFile {
         locking.await.map_err(failed)
     }
 
-    fn login_command(&self) -> String {
+    fn remedy_command(&self) -> String {
         format!("`raftsman login --profile {}`", self.0.file_stem().unwrap_or_default().display())
     }
 
-    fn read_login(&self) -> io::Result<(ProviderOptions, Tokens)> {
+    fn read_tokens(&self) -> io::Result<(ProviderOptions, Tokens)> {
         match self.read().map_err(denied)? {
             Some(SavedCredentials { provider, tokens: Some(tokens) }) => Ok((provider, tokens)),
-            _ => Err(denied(Failure::Message(format!("you are not logged in: run {}", self.login_command())))),
+            _ => Err(denied(Failure::Message(format!("you are not logged in: run {}", self.remedy_command())))),
         }
     }
 
     /// # Errors
     /// The kind is `PermissionDenied` unless a retry may help.
     pub async fn current_token(&self) -> io::Result<Arc<str>> {
-        let (provider, old) = self.read_login()?;
+        let (provider, old) = self.read_tokens()?;
         if now_ms() < old.renew_at_ms {
             return Ok(old.access_token.into());
         }
@@ -215,7 +215,7 @@ impl CredentialsFile {
 
     async fn renewed_token(&self) -> io::Result<Arc<str>> {
         let _lock = self.lock().await.map_err(denied)?;
-        let (provider, old) = self.read_login()?;
+        let (provider, old) = self.read_tokens()?;
         // Another command may have renewed the tokens meanwhile.
         if now_ms() < old.renew_at_ms {
             return Ok(old.access_token.into());
@@ -231,7 +231,7 @@ impl CredentialsFile {
                 Ok(old.access_token.into())
             }
             Err(error) if error.is_final => {
-                let command = self.login_command();
+                let command = self.remedy_command();
                 Err(denied(Failure::Message(format!("the login cannot be renewed: {error}; run {command}"))))
             }
             Err(error) => Err(io::Error::other(format!("the login cannot be renewed: {error}"))),
