@@ -55,7 +55,7 @@ impl Observer {
     /// Checks a partition whose recorded durability may have risen with the newest image.
     pub(super) fn check_flush_report(&mut self, at: TopicIdPartition, before: &MetadataImage) -> Checked {
         let after = self.newest_image().and_then(|image| image.partition(at));
-        if !before.partition(at).zip(after).is_some_and(|(before, after)| before.durability < after.durability) {
+        if before.partition(at).zip(after).is_none_or(|(before, after)| before.durability >= after.durability) {
             return Ok(());
         }
         self.raised_durabilities += 1;
