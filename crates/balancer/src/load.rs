@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use crate::{Cluster, Move};
 
@@ -15,8 +15,8 @@ pub struct Load {
 
 /// The load of each broker after these moves. Brokers without replicas are included.
 pub fn loads(cluster: &Cluster, moves: &[Move]) -> BTreeMap<BrokerId, Load> {
-    let moved: BTreeMap<usize, &[BrokerId]> = moves.iter().map(|m| (m.partition, &*m.replicas)).collect_map();
-    let mut loads: BTreeMap<BrokerId, Load> = cluster.brokers.iter().map(|b| (b.id, Load::default())).collect_map();
+    let moved: BTreeMap<usize, &[BrokerId]> = moves.iter().map(|m| (m.partition, &*m.replicas)).collect();
+    let mut loads: BTreeMap<BrokerId, Load> = cluster.brokers.iter().map(|b| (b.id, Load::default())).collect();
     for (at, partition) in cluster.partitions.iter().enumerate() {
         let replicas = moved.get(&at).copied().unwrap_or(&partition.replicas);
         for (position, id) in replicas.iter().enumerate() {

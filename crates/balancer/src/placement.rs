@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 
@@ -95,7 +95,7 @@ impl PlacedBroker {
 impl<'a> Placement<'a> {
     pub fn new(cluster: &'a Cluster, most: usize) -> Placement<'a> {
         let mut brokers = holders(cluster);
-        let index: BTreeMap<BrokerId, usize> = brokers.iter().enumerate().map(|(i, b)| (b.id, i)).collect_map();
+        let index: BTreeMap<BrokerId, usize> = brokers.iter().enumerate().map(|(i, b)| (b.id, i)).collect();
         let indexes = |p: &Partition| p.replicas.iter().filter_map(|id| index.get(id).copied()).collect();
         let replicas: Vec<Vec<usize>> = cluster.partitions.iter().map(indexes).collect();
         for (at, holders) in replicas.iter().enumerate() {

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::skip_corrupt_records::SkipCorruptRecordsRequest
 use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{complain, say};
-use raftsman_types::{ErrorCode, Offset, StableSort};
+use raftsman_types::{ErrorCode, Offset};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Only records that have no intact copy are skipped. Consumers continue after them.")]
@@ -50,7 +50,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         let Some(state) = metadata.partition(topic, *partition) else { return Ok(Vec::new()) };
         // The leader is first, so that the followers repair themselves from it.
         let mut replicas = state.replicas.clone();
-        replicas.stable_sort_by_key(|id| state.leader != Some(*id));
+        replicas.sort_by_key(|id| state.leader != Some(*id));
         let mut responses = Vec::new();
         for id in replicas {
             responses.push((id, client.skip_corrupt_records(id, &request).await));

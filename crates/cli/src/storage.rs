@@ -13,7 +13,7 @@ use raftsman_settings::syntax::properties;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::features::{print_dependencies, print_mapping};
 use raftsman_tools::output::{complain, say};
-use raftsman_types::{CollectMap, Uuid};
+use raftsman_types::Uuid;
 
 /// The commands of kafka-storage.sh.
 #[derive(Debug, Clone, Subcommand)]
@@ -224,8 +224,7 @@ fn metadata(directory: &Path) -> Result<String, Failure> {
     let path = directory.join("meta.properties");
     let text = read_text(&path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
     let read = properties::parse(&text).map_err(|error| Failure::Message(format!("{}: {error}", path.display())))?;
-    let values: BTreeMap<String, String> =
-        read.into_iter().map(|property| (property.key, property.value)).collect_map();
+    let values: BTreeMap<String, String> = read.into_iter().map(|property| (property.key, property.value)).collect();
     Ok(values.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(", "))
 }
 

@@ -1,5 +1,6 @@
 //! `raftsman topics`: lists and recovers deleted topics, and passes the other actions to `raftsman-tools`.
 
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
 
@@ -15,7 +16,7 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle, describe_unserved};
 use raftsman_tools::output::say;
 use raftsman_tools::short;
-use raftsman_types::{CollectMap, StableSort, TopicId, TopicPartition, Uuid, WallTime};
+use raftsman_types::{TopicId, TopicPartition, Uuid, WallTime};
 use serde_json::{Value, json};
 
 use crate::units::span;
@@ -112,7 +113,7 @@ async fn deleted_topics(client: &Client) -> Result<Vec<DeletedTopic>, Failure> {
     let topics: Option<Vec<_>> = result.and_then(|result| result.configs.iter().map(parse).collect());
     let unsupported = "the broker keeps no deleted topics: it is Apache Kafka, or another release of Raftsman";
     let mut topics = topics.ok_or_else(|| Failure::Message(unsupported.to_owned()))?;
-    topics.stable_sort_by_key(|topic| std::cmp::Reverse(topic.deleted_ms));
+    topics.sort_by_key(|topic| std::cmp::Reverse(topic.deleted_ms));
     Ok(topics)
 }
 
@@ -171,7 +172,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
 }
 
 async fn undelete(client: &Client, topic: &DeletedTopic, name: &str, format: Format) -> Result<(), Failure> {
-    let configs = TopicSource::Deleted(topic.id).to_entries().into_iter().collect_map();
+    let configs: BTreeMap<_, _> = TopicSource::Deleted(topic.id).to_entries().into_iter().collect();
     client.create_topic(&NewTopic { name: name.to_owned(), configs, ..NewTopic::default() }, false).await?;
     // A broker may have given up its files a moment ago. It then never serves an empty partition.
     let partitions = (0..topic.partitions).map(|partition| TopicPartition { topic: name.into(), partition });

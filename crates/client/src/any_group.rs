@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use tokio::task::JoinSet;
 
 use crate::{
@@ -115,11 +115,12 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
             let start = |(at, offset): (&TopicPartition, &crate::ShareOffset)| {
                 Some((at.clone(), CommittedOffset { offset: offset.start?, leader_epoch: offset.leader_epoch }))
             };
-            let committed = offsets.iter().filter_map(start).collect_map();
+            let committed: BTreeMap<_, _> = offsets.iter().filter_map(start).collect();
             waiting.extend(offsets.iter().filter(|(_, it)| it.may_wait).map(|(at, it)| (at.clone(), it.waiting)));
             jobs.extend(offsets.iter().filter_map(|(at, it)| Some((at.clone(), it.jobs?))));
             let count = |offset: crate::ShareOffset| offset.jobs.map(|jobs| jobs.unfinished).or(offset.lag);
-            let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, count(offset)?))).collect_map();
+            let unfinished: BTreeMap<_, _> =
+                offsets.into_iter().filter_map(|(at, offset)| Some((at, count(offset)?))).collect();
             (described.group, committed, unfinished)
         }
     };

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_types::CollectMap;
-
 /// The partitions of each member, by topic.
 pub(crate) type Assignment = BTreeMap<String, BTreeMap<Arc<str>, Vec<i32>>>;
 
@@ -38,7 +36,7 @@ impl Assignor {
 
 /// Gives each partition to the next member that subscribes to its topic.
 fn assign_round_robin(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
-    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
+    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
     let mut turns = members.iter().cycle();
     for (topic, count) in partitions {
         for partition in 0..*count {
@@ -54,7 +52,7 @@ fn assign_round_robin(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BT
 /// Splits each topic's partitions into one range per subscribed member, in member ID order. If the split is uneven,
 /// the first members get one more partition.
 fn assign_ranges(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
-    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
+    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
     for (topic, count) in partitions {
         let subscribed: Vec<&String> =
             members.iter().filter(|(_, topics)| topics.contains(topic)).map(|(member, _)| member).collect();

@@ -7,7 +7,7 @@ use raftsman_net::ExpectedNode;
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_protocol::{ApiKey, Str};
-use raftsman_types::{BrokerId, CollectMap, ErrorCode, StableSort};
+use raftsman_types::{BrokerId, ErrorCode};
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
@@ -179,7 +179,7 @@ impl Client {
     /// these brokers.
     pub fn unreachable_brokers(&self) -> BTreeMap<i32, String> {
         let unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect_map()
+        unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect()
     }
 
     /// Returns any connection for short requests: to a known broker if possible, otherwise to a
@@ -198,11 +198,11 @@ impl Client {
             let turn = self.inner.turn.fetch_add(1, Ordering::Relaxed) % in_turn.max(1);
             candidates[..in_turn].rotate_left(turn);
             if let Some(preferred) = self.preferred {
-                candidates.stable_sort_by_key(|(id, ..)| *id != preferred);
+                candidates.sort_by_key(|(id, ..)| *id != preferred);
             }
             if self.inner.options.at_controllers {
                 // In Kafka only the active controller handles all request types.
-                candidates.stable_sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
+                candidates.sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
             }
             let mut cause = String::new();
             for (id, host, port) in candidates {

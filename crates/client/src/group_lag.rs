@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use raftsman_records::ConsumerLag;
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use crate::Offsets;
 use crate::any_group::{Group, Kind};
@@ -206,7 +206,7 @@ impl Stalls {
         for group in groups {
             let earlier = before.remove(&group.described.group_id).unwrap_or_default();
             let finished = group.committed.keys().filter_map(|at| Some((at.clone(), lags.finished(group, at)?)));
-            let finished = finished.collect_map();
+            let finished: BTreeMap<_, _> = finished.collect();
             let has_finished = |at| earlier.finished.get(at).is_some_and(|before| Some(before) < finished.get(at));
             let retrying = group.jobs.values().map(|jobs| jobs.retrying).sum();
             // A job stops running when it times out, so a hung worker does not count for longer. A job that fails

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_types::{StableSort, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use crate::{Client, ClientError, ConsumerRecord, KeyHash, OffsetAt, ReadRequest};
 
@@ -96,7 +96,7 @@ impl Client {
         let ends = self.plan_at(partitions, OffsetAt::Latest).await?;
         let ranges = ends.into_iter().filter_map(|(at, (end, _))| Some((starts.get(&at)?.0, end, at)));
         let mut ranges = Vec::from_iter(ranges.filter(|(start, end, _)| start < end));
-        ranges.stable_sort_by_key(|(.., at)| !preferred.contains(&at.partition));
+        ranges.sort_by_key(|(.., at)| !preferred.contains(&at.partition));
         let mut records = Vec::new();
         for (start, end, at) in ranges.into_iter().take(MAX_PARTITIONS) {
             let from = start.max(end - MAX_RECORDS_PER_PARTITION);

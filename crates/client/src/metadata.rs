@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
-use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicId};
+use raftsman_types::{ErrorCode, TopicId};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerAddress {
@@ -89,7 +89,7 @@ impl Metadata {
                 let port = u16::try_from(b.port).ok()?;
                 Some((b.node_id, BrokerAddress { node_id: b.node_id, host, port, rack }))
             })
-            .collect_map();
+            .collect();
         let mut topics = self.topics.clone();
         for topic in &response.topics {
             let Some(name) = topic.name.as_ref() else { continue };
@@ -157,7 +157,7 @@ fn merge_topic(known: Option<&TopicMetadata>, response: &MetadataResponseTopic) 
             }
         })
         .collect();
-    partitions.stable_sort_by_key(|p| p.index);
+    partitions.sort_by_key(|p| p.index);
     TopicMetadata { error, id, is_internal: response.is_internal, partitions }
 }
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use raftsman_client::describe_unserved;
-use raftsman_types::{StableSort, listed};
+use raftsman_types::listed;
 
 use self::Severity::{Critical, Problem, Unknown, Warning};
 use crate::Report;
@@ -65,7 +65,7 @@ impl Report {
                 findings.push(Finding { kind, severity, title, details, is_from_metadata });
             }
         }
-        findings.stable_sort_by_key(|finding| Reverse(finding.severity));
+        findings.sort_by_key(|finding| Reverse(finding.severity));
         findings
     }
 

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, NodeDescription};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse, DescribedCorruption};
-use raftsman_types::{CollectMap, ErrorCode, StableSort, listed, listed_of, size, span};
+use raftsman_types::{ErrorCode, listed, listed_of, size, span};
 use tokio::time::{Instant, timeout_at};
 
 use super::budgets;
@@ -58,7 +58,7 @@ pub async fn ask(
         // Kafka does not look for corruption.
         return Integrity::default();
     }
-    Integrity::of(&responses.into_iter().collect_map(), flags)
+    Integrity::of(&responses.into_iter().collect(), flags)
 }
 
 async fn ask_broker(server: &Client, client: &Client, broker: &NodeDescription, deadline: Instant) -> (i32, Response) {
@@ -183,7 +183,7 @@ impl Integrity {
         let mut nodes = nodes.to_vec();
         if nodes.len() > MAX_DETAILED_NODES {
             // The worst come first: disabled, never completed, and then the oldest.
-            nodes.stable_sort_by_key(|(_, it)| {
+            nodes.sort_by_key(|(_, it)| {
                 (it.scrub_interval_ms >= 0, it.last_scrub_age_ms >= 0, Reverse(it.last_scrub_age_ms))
             });
         }
@@ -281,7 +281,7 @@ mod tests {
             };
             (id, if id <= 20 { Response::Unreachable } else { Response::Described(Box::new(node)) })
         };
-        let Integrity { notes, hidden, .. } = Integrity::of(&(1..=60).map(node).collect_map(), "");
+        let Integrity { notes, hidden, .. } = Integrity::of(&(1..=60).map(node).collect(), "");
         assert_eq!((notes.len(), hidden.len()), (8, 6));
         assert!(notes.iter().all(|line| line.len() < 200), "{notes:#?}");
         assert!(notes[0].contains("node 60") && notes[7].contains("node 60,") && notes[7].ends_with("and 35 more"));

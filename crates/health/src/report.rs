@@ -1,6 +1,6 @@
 use raftsman_client::{ClusterDescription, Metadata, NodeDescription, describe_unserved};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
-use raftsman_types::{StableSort, listed};
+use raftsman_types::listed;
 
 use super::deletion::Deletion;
 use super::demotions;
@@ -147,7 +147,7 @@ impl Report {
         };
         let mut lines = vec![format!("Cluster: {}\tController: {controller}", cluster.cluster_id)];
         let mut brokers: Vec<_> = cluster.brokers.iter().collect();
-        brokers.stable_sort_by_key(|broker| broker.node_id);
+        brokers.sort_by_key(|broker| broker.node_id);
         lines.extend(brokers.iter().map(|b| {
             let state = self.state(b);
             format!("Node: {}\tAddress: {}:{}\tState: {state}", b.node_id, b.host, b.port)

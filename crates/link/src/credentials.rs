@@ -12,7 +12,6 @@ use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkProperty};
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_settings::node::{LINK_CREDENTIALS_KEY, SASL_JAAS_CONFIG};
 use raftsman_settings::syntax::{Placeholder, jaas};
-use raftsman_types::CollectMap;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -53,7 +52,8 @@ impl CredentialSettings {
         request: &mut AlterLinkRequest,
     ) -> Result<Option<LinkNote>, SettingsError> {
         let name = &*request.name;
-        let properties = request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect_map();
+        let properties: BTreeMap<_, _> =
+            request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect();
         if properties.contains_key(REFERENCES) {
             features::check_link_option(image, "references to config providers")
                 .map_err(SettingsError::MetadataVersion)?;

@@ -8,7 +8,6 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, SourceGroupConfig, SourceGroupConfigs};
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_settings::group;
-use raftsman_types::CollectMap;
 use tokio::time::Instant;
 
 use crate::error::LinkError;
@@ -48,7 +47,7 @@ pub(crate) fn consumed_topics(round: &Round<'_>, groups: &[SourceGroup]) -> BTre
             ConsumedTopics::Other
         }
     };
-    groups.iter().map(|group| (group.id.clone(), reads(group))).collect_map()
+    groups.iter().map(|group| (group.id.clone(), reads(group))).collect()
 }
 
 #[derive(Default)]

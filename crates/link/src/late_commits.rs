@@ -10,7 +10,7 @@ use raftsman_protocol::messages::commit_link_offsets::{
     CommitLinkOffsetsRequest, KeptOffset, LinkedGroup, LinkedOffset,
 };
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
-use raftsman_types::{BrokerId, CollectMap, ErrorCode, Offset, StableSort, TopicId, Uuid};
+use raftsman_types::{BrokerId, ErrorCode, Offset, TopicId, Uuid};
 
 use crate::offsets::{CopiedGroups, GROUPS_PER_REQUEST, group_error, topic_names};
 use crate::round::Round;
@@ -110,7 +110,7 @@ impl LateCommits {
                 by_coordinator.entry(coordinator).or_default().push(group);
             }
         }
-        copied.following.stable_sort();
+        copied.following.sort();
         copied.following.dedup();
         for (broker, groups) in by_coordinator {
             for groups in groups.chunks(GROUPS_PER_REQUEST) {
@@ -134,7 +134,7 @@ impl LateCommits {
                             &difference_message(round, group, first),
                         ));
                     }
-                    let here = kept.iter().map(|it| ((it.topic_id, it.partition), it.offset)).collect_map();
+                    let here: BTreeMap<_, _> = kept.iter().map(|it| ((it.topic_id, it.partition), it.offset)).collect();
                     for sent in &group.offsets {
                         let key = (id.clone(), sent.topic_id, sent.partition);
                         unchecked.remove(&key);
@@ -164,7 +164,7 @@ fn stored_late_commits(round: &Round<'_>, selection: &Selection) -> GroupOffsets
             && round.image.mirrors.get(&it.topic_id).is_some_and(|mirror| mirror.state.is_writable())
             && round.image.topic(it.topic_id).is_some_and(|topic| !selection.excludes_topic(&topic.name))
     });
-    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect_map()
+    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect()
 }
 
 /// The notes for the late commits that are stored in the metadata. They are available without the source.

@@ -9,7 +9,6 @@ use raftsman_net::runtime::{BoxFuture, boxed};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync, SourceTopic};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
-use raftsman_types::CollectMap;
 use tokio::task::JoinSet;
 
 use crate::error::{LinkError, SettingsError, SourceError};
@@ -243,5 +242,5 @@ impl LinkService {
 /// Removes the properties that have no effect from the request, and returns the remaining ones.
 fn keep_used_properties(request: &mut AlterLinkRequest) -> SourceProperties {
     request.properties.retain(|property| is_used_property(&property.key));
-    SourceProperties(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect_map())
+    SourceProperties(request.properties.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect())
 }

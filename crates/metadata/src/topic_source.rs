@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use raftsman_types::{CollectMap, LeaderEpoch, TopicId};
+use raftsman_types::{LeaderEpoch, TopicId};
 
 use crate::{RemoteLog, RemoteLogUse};
 
@@ -70,7 +70,7 @@ impl TopicSource {
     /// The entries are not in the format that [`TopicSource::to_entries`] produces.
     pub fn from_entries<'a>(entries: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Option<TopicSource>, String> {
         let own: BTreeMap<&str, &str> =
-            entries.filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value))).collect_map();
+            entries.filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value))).collect();
         if own.is_empty() {
             return Ok(None);
         }

@@ -12,7 +12,7 @@ use raftsman_client::dead_letter::Origin;
 use raftsman_client::scan::{ScanOptions, read_piece};
 use raftsman_client::{Client, ClientError, ReadRequest};
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use crate::journal::Entry;
 use crate::offset_set::OffsetSet;
@@ -73,7 +73,7 @@ impl DeadLetters {
 
     /// Selects the dead letters that exist now.
     pub fn all(&self) -> Selection {
-        self.partitions.iter().map(|(at, partition)| (at.partition, 0..partition.end)).collect_map()
+        self.partitions.iter().map(|(at, partition)| (at.partition, 0..partition.end)).collect()
     }
 
     /// The dead letters that are not handled, in order.

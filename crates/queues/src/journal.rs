@@ -1,11 +1,12 @@
 //! The journal of a queue's redrives: the offset metadata of a consumer group, which a transaction can write. The
 //! offsets themselves are -1, so that the group has no lag.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftsman_client::{Client, ClientError, Offsets};
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
-use raftsman_types::{CollectMap, ErrorCode};
+use raftsman_types::ErrorCode;
 
 use crate::QueueError;
 use crate::dead_letters::unless;
@@ -47,7 +48,7 @@ pub async fn reset_journal(client: &Client, group: &str, offsets: &Offsets) -> R
         let entries = unless(ErrorCode::GroupAuthorizationFailed, client.offsets_with_metadata(&journal, false).await)?;
         let has_batch = |text: &str| Entry::decode(text).is_some_and(|entry| !entry.batch.is_empty());
         let left = entries.into_iter().flatten().filter(|(at, (_, text))| offsets.contains_key(at) && has_batch(text));
-        let empty = left.map(|(at, _)| (at, -1)).collect_map();
+        let empty: BTreeMap<_, _> = left.map(|(at, _)| (at, -1)).collect();
         if empty.is_empty() { Ok(()) } else { client.alter_offsets(&journal, &empty).await }
     };
     resetting.await.map_err(|why: ClientError| {

@@ -9,7 +9,7 @@ use raftsman_client::{
 };
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_settings::group;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use crate::QueueError;
 
@@ -86,8 +86,8 @@ impl Queue {
     /// Stores the offsets that the first worker would get, so that the brokers monitor the queue before that.
     pub async fn complete(&self, client: &Client) -> Result<(), QueueError> {
         if self.lacks_offsets {
-            let starts =
-                log_ranges(client, &self.name).await?.into_iter().map(|(at, log)| (at, log.start)).collect_map();
+            let starts: BTreeMap<_, _> =
+                log_ranges(client, &self.name).await?.into_iter().map(|(at, log)| (at, log.start)).collect();
             match client.write_share_offsets(&self.name, &starts, BTreeMap::new(), true).await {
                 // A worker has started meanwhile.
                 Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => {}

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, QuotaKind};
-use raftsman_types::{Caller, LogLimiter, MonotonicTime, StableSort};
+use raftsman_types::{Caller, LogLimiter, MonotonicTime};
 
 use crate::meter::{Meter, Quota, Throttled};
 use crate::precedence::{self, Match, Subject};
@@ -88,7 +88,7 @@ impl Meters {
         let is_shown = |throttled: &Throttled| throttled.count > 0 && now.since(throttled.until) < KEPT;
         let mut shown: Vec<_> = meters.map(|meter| meter.lock().throttled.clone()).filter(is_shown).collect();
         drop(tables);
-        shown.stable_sort_by_key(|throttled| Reverse(throttled.until));
+        shown.sort_by_key(|throttled| Reverse(throttled.until));
         shown.truncate(MAX_SHOWN);
         shown
     }

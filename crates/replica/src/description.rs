@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftsman_log::ActiveProducer;
-use raftsman_types::{DirectoryId, StableSort, TopicIdPartition};
+use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::manager::moving::absolute;
 use crate::partition::core::Directory;
@@ -78,7 +78,7 @@ impl ReplicaManager {
         let describe = |directory: &Arc<Directory>| {
             let is_offline = directory.is_offline();
             let mut held = by_directory.remove(&directory.id).filter(|_| !is_offline).unwrap_or_default();
-            held.stable_sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+            held.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
             let space = (!is_offline).then(|| directory.files.file_system().space(&directory.path));
             let volume = space.and_then(|space| match space {
                 Ok(space) => Some((space.total, space.free)),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::{BrokerId, MonotonicTime, StableSort, TopicIdPartition, listed_of, plural};
+use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
 use crate::LastingCauses;
@@ -236,7 +236,7 @@ impl Incidents {
         due.retain(|(incident, tally)| {
             incident.lasting_cause(tally.count).is_none_or(|cause| self.causes.lock().is_new(now, cause))
         });
-        due.stable_sort_by_key(|(_, tally)| tally.first);
+        due.sort_by_key(|(_, tally)| tally.first);
         due.iter().map(|(incident, tally)| (incident.level(), incident.line(&tally.partitions()))).collect()
     }
 

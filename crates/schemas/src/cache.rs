@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use raftsman_types::CollectMap;
-
 pub(crate) struct Cache<K, V> {
     budget: usize,
     state: Mutex<State<K, V>>,
@@ -55,7 +53,7 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
         let mut evicted = Vec::new();
         let state = &mut *self.lock();
         if state.bytes + bytes > self.budget {
-            let mut by_age = state.entries.iter().map(|(key, it)| (it.last_use, key.clone())).collect_map();
+            let mut by_age: BTreeMap<_, _> = state.entries.iter().map(|(key, it)| (it.last_use, key.clone())).collect();
             // Freeing a quarter at once spreads the cost of sorting over many insertions.
             while state.bytes + bytes > self.budget / 4 * 3
                 && let Some(entry) = by_age.pop_first().and_then(|(_, key)| state.entries.remove(&key))

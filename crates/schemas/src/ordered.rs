@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use raftsman_types::StableSort;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 /// `Display` prints it without white space.
@@ -44,7 +43,7 @@ impl Json {
             Self::Array(items) => Self::Array(items.iter().map(Self::sorted).collect()),
             Self::Object(members) => {
                 let mut members: Vec<_> = members.iter().map(|(key, value)| (key.clone(), value.sorted())).collect();
-                members.stable_sort_by(|a, b| a.0.cmp(&b.0));
+                members.sort_by(|a, b| a.0.cmp(&b.0));
                 Self::Object(members)
             }
             scalar => scalar.clone(),
@@ -208,7 +207,7 @@ impl<'de> Visitor<'de> for Seed<'_, '_> {
 
 fn merge_duplicates(members: &mut Vec<(String, Json)>) {
     let mut order: Vec<usize> = (0..members.len()).collect();
-    order.stable_sort_by_key(|index| &members[*index].0);
+    order.sort_by_key(|index| &members[*index].0);
     let mut is_kept = vec![true; members.len()];
     for pair in order.windows(2).rev() {
         if members[pair[0]].0 == members[pair[1]].0 {

@@ -13,7 +13,7 @@ use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
 use raftsman_log::{LogError, OpenFiles};
-use raftsman_types::{BrokerId, DirectoryId, StableSort, Uuid};
+use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
 use crate::layout::METADATA_DIRECTORY;
 use crate::links::{self, LinkError};
@@ -339,7 +339,7 @@ impl Directories {
         let (mut taken, kept): (Vec<_>, Vec<_>) =
             self.locked.drain(..).partition(|directory| paths.iter().any(|path| path == directory.path()));
         self.locked = kept;
-        taken.stable_sort_by_key(|directory| paths.iter().position(|path| path == directory.path()));
+        taken.sort_by_key(|directory| paths.iter().position(|path| path == directory.path()));
         taken
     }
 

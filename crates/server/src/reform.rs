@@ -12,7 +12,7 @@ use raftsman_controller::{
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::{block_on, current_thread};
-use raftsman_types::{BrokerId, StableSort};
+use raftsman_types::BrokerId;
 use rustix::io::Errno;
 
 use crate::directories::{Directories, DirectoriesError};
@@ -52,8 +52,8 @@ impl PartitionsAtRisk {
                 list.push(format!("{}-{index}", topic.name));
             }
         }
-        at_risk.behind.stable_sort();
-        at_risk.lost.stable_sort();
+        at_risk.behind.sort();
+        at_risk.lost.sort();
         at_risk
     }
 }

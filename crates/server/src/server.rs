@@ -8,7 +8,6 @@ use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_hos
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
 use raftsman_net::OptionalCalls;
-use raftsman_types::StableSort;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind, remember_binding};
@@ -128,7 +127,7 @@ fn prepare_directories(config: &ServerConfig) -> Result<Directories, Directories
 fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {
     let mut all: Vec<_> = config.listeners.broker.iter().chain(config.listeners.controllers()).collect();
     // Wildcards come last, so that they leave IPv6 to a listener that has the same port there.
-    all.stable_sort_by_key(|endpoint| endpoint.is_wildcard());
+    all.sort_by_key(|endpoint| endpoint.is_wildcard());
     all.into_iter()
         .map(|it| Ok(BoundListener { name: Arc::from(it.name.as_str()), listener: bind(&config.listeners, it)? }))
         .collect()

@@ -1,11 +1,11 @@
 //! Compares the settings and directories that a node has now with those that it had under Kafka.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{ConfigResourceType, StaticSettings};
 use raftsman_protocol::Str;
 use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, listener, node};
-use raftsman_types::{BrokerId, CollectMap, DirectoryId, listed};
+use raftsman_types::{BrokerId, DirectoryId, listed};
 
 use crate::Findings;
 use crate::findings::MAX_NAMED;
@@ -97,7 +97,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     };
     let layers = layer(String::new(), BrokerConfigScope::Cluster)
         .chain(layer(node.node_id.to_string(), BrokerConfigScope::Broker));
-    let in_force = layers.collect_map();
+    let in_force: BTreeMap<_, _> = layers.collect();
     let lost = in_force.into_iter().filter(|(key, (value, scope))| {
         // The file's value has been resolved.
         let is_same = |given: &String| given.trim() == value.trim() || value.contains("${");

@@ -10,7 +10,7 @@ use raftsman_records::{
     BatchHeader, ControlRecordType, RecordBatch, end_transaction_marker, filler_batch, patch_base_offset_and_epoch,
     split_batches,
 };
-use raftsman_types::{CollectMap, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use crate::manifest::{EpochStart, Manifest, Piece, manifest_object};
 use crate::object::{corrupt, load_index, load_manifest, load_page};
@@ -251,7 +251,7 @@ impl ObjectRepair {
     /// recreated, because consumers would otherwise drop the next transactions of the same producers.
     pub(crate) fn chunks(&self) -> Vec<Bytes> {
         let by_last_offset = self.batches.values().map(|batch| (batch.last_offset(), batch.clone().into_bytes()));
-        let mut chunks: BTreeMap<Offset, Bytes> = by_last_offset.collect_map();
+        let mut chunks: BTreeMap<Offset, Bytes> = by_last_offset.collect();
         let is_lost = |aborted: &&Aborted| self.gaps.iter().any(|gap| gap.contains(&aborted.last_offset));
         for &Aborted { producer_id, last_offset, .. } in self.aborted.iter().flatten().filter(is_lost) {
             let marker =

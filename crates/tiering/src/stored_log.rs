@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_metadata::RemoteLog;
-use raftsman_types::{Offset, StableSort};
+use raftsman_types::Offset;
 
 use crate::manifest::{Piece, manifest_object};
 use crate::object::{corrupt, load_index, load_manifest, load_page};
@@ -117,7 +117,7 @@ impl<'a> StoredLog<'a> {
         let Some(to) = copy_to else { return Ok(open) };
         let puts = stream::iter(self.pieces().iter().zip(indexes)).map(|(piece, mut index)| {
             index.aborted.extend(open.iter().filter(|open| open.first_offset < piece.end));
-            index.aborted.stable_sort_by_key(|aborted| aborted.last_offset);
+            index.aborted.sort_by_key(|aborted| aborted.last_offset);
             async move { to.bucket.put(&to.prefix.key(&piece.index_object()), vec![index.encode()]).await }
         });
         puts.buffer_unordered(MAX_CONCURRENT_TRANSFERS).try_collect::<()>().await?;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use pkcs8::PrivateKeyInfoRef;
-use raftsman_types::StableSort;
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;
@@ -30,7 +29,7 @@ impl Identities {
     pub fn new(entries: &[KeyEntry], now: SystemTime) -> Result<Identities, TlsError> {
         let results: Vec<_> = entries.iter().map(assemble).collect();
         let mut keys: Vec<_> = results.iter().flatten().cloned().collect();
-        keys.stable_sort_by_key(|key| chain(key).any(|certificate| certificate.check_dates(now).is_err()));
+        keys.sort_by_key(|key| chain(key).any(|certificate| certificate.check_dates(now).is_err()));
         match results.into_iter().next() {
             Some(Err(error)) if keys.is_empty() => Err(error),
             Some(_) => Ok(Identities(keys)),

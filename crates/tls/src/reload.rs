@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use parking_lot::{Mutex, RwLock};
-use raftsman_types::StableSort;
 use tracing::{info, warn};
 
 use crate::certificate::unix_time;
@@ -78,7 +77,7 @@ impl<C> Loaded<C> {
     fn check_trusts_itself(&self) -> Result<(), TlsError> {
         let (settings, now) = (&self.inputs.settings, unix_time(SystemTime::now()));
         let any = |side, mut results: Vec<Result<(), rustls::Error>>| {
-            results.stable_sort_by_key(Result::is_ok);
+            results.sort_by_key(Result::is_ok);
             let rejected = |error| TlsError::new(format!("nodes would reject each other: {}", explain(&error, side)));
             results.pop().unwrap_or(Ok(())).map_err(rejected)
         };
@@ -108,7 +107,7 @@ impl<C> Loaded<C> {
         }
         let [subjects, old_subjects] = [self, old].map(|loaded| {
             let mut subjects: Vec<String> = loaded.identities.leaves().map(|leaf| leaf.subject_name()).collect();
-            subjects.stable_sort();
+            subjects.sort();
             subjects.dedup();
             subjects.join("; ")
         });

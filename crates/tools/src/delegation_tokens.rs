@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use chrono::DateTime;
 use clap::Args;
 use raftsman_client::{Client, ClientError, TokenDescription};
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use crate::failure::Failure;
 use crate::kafka::ConnectionArguments;
@@ -90,7 +90,7 @@ async fn execute(client: &Client, arguments: &DelegationTokensArguments, hmac: &
             false => say!("Calling describe token operation for owners: {}", listed(owners)),
         }
         let mut tokens = client.describe_tokens(owners).await?;
-        tokens.stable_sort_by_key(|token| token.issued_ms);
+        tokens.sort_by_key(|token| token.issued_ms);
         say!("Total number of tokens : {}", tokens.len());
         print(&tokens);
     }

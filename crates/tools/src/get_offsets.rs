@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use raftsman_client::{Client, OffsetAt};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use crate::failure::Failure;
 use crate::kafka::{ConnectionArguments, TopicFilter, chosen, parse_datetime};
@@ -71,7 +71,7 @@ async fn print_offsets(
         .await
         .into_iter()
         .map(|(at, found)| (at.to_string(), (at, found)))
-        .collect_map();
+        .collect();
     for (at, found) in found.into_values() {
         match found {
             Ok(Some(found)) => say!("{}:{}:{}", at.topic, at.partition, found.offset),

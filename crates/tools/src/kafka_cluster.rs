@@ -4,7 +4,6 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_client::{Client, NodeDescription};
-use raftsman_types::StableSort;
 
 use crate::broker_api_versions;
 use crate::departure::{replica_warning, vote_warning};
@@ -73,7 +72,7 @@ pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
                     [("ID", 10), ("HOST", 9), ("PORT", 10), ("RACK", 10), ("STATE", 10), ("ENDPOINT_TYPE", 15)];
                 let mut table = Table::new(TableStyle::Blanks, &columns);
                 let mut brokers = client.describe_cluster().await?.brokers;
-                brokers.stable_sort_by_key(|broker| broker.node_id);
+                brokers.sort_by_key(|broker| broker.node_id);
                 for broker in brokers.into_iter().filter(|broker| include_fenced_brokers || !broker.is_fenced) {
                     let rack = racks.get(&broker.node_id).and_then(|known| known.rack.clone());
                     let state = if broker.is_fenced { "fenced" } else { "unfenced" };
@@ -114,7 +113,7 @@ async fn unregister(client: &Client, id: i32, servers: &str) -> Result<(), Failu
 fn list_controllers(mut controllers: Vec<NodeDescription>) -> Table {
     let columns = [("ID", 10), ("HOST", 9), ("PORT", 10), ("RACK", 10), ("ENDPOINT_TYPE", 15)];
     let mut table = Table::new(TableStyle::Blanks, &columns);
-    controllers.stable_sort_by_key(|controller| controller.node_id);
+    controllers.sort_by_key(|controller| controller.node_id);
     for NodeDescription { node_id, host, port, .. } in controllers {
         table.push([node_id.to_string(), host, port.to_string(), "null".to_owned(), "controller".to_owned()]);
     }

@@ -1,5 +1,5 @@
 //! The vocabulary of all other crates: ids, epochs, offsets, times, callers and Kafka's error
-//! codes. It also has the shared utilities for backoff, log rate limits, sorting and lists in messages.
+//! codes. It also has the shared utilities for backoff, log rate limits and lists in messages.
 //!
 //! The crate does no I/O and reads no clock. A type belongs here only if two crates use it.
 
@@ -13,7 +13,6 @@ mod ids;
 mod log_limiter;
 mod pause;
 mod scram;
-mod sorting;
 mod subject;
 mod text;
 mod time;
@@ -33,7 +32,6 @@ pub use ids::{BrokerId, DirectoryId, IncarnationId, ProducerId, TopicId};
 pub use log_limiter::{LogKey, LogLimiter};
 pub use pause::PauseDetector;
 pub use scram::{ScramCredential, ScramMechanism};
-pub use sorting::{CollectMap, StableSort};
 pub use subject::SubjectNameStrategy;
 pub use text::{listed, listed_of, plural, size, span};
 pub use time::{MonotonicTime, WallTime};

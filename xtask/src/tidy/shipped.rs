@@ -7,11 +7,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     (".unwrap()", "handle the error, or say with expect() why it cannot happen"),
     ("dbg!(", "left from debugging"),
     ("thread::sleep(", "wait on a condition"),
-    (".sort()", SHARED_SORT),
-    (".sort_by(", SHARED_SORT),
-    (".sort_by_key(", SHARED_SORT),
 ];
-const SHARED_SORT: &str = "use raftsman_types::StableSort, which is compiled only once";
 
 /// Begins a comment that explains why a line may contain such text. The line is then not checked.
 const REASON_GIVEN: &str = "// tidy:";

@@ -9,7 +9,7 @@ use std::time::Duration;
 use raftsman_net::ResponseFuture;
 use raftsman_net::overload::extend;
 use raftsman_replica::{Certainty, ReplicaManager};
-use raftsman_types::{BrokerId, StableSort};
+use raftsman_types::BrokerId;
 use rand::seq::SliceRandom;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -135,7 +135,7 @@ async fn find_alternative<F: Future<Output = bool>>(
     peers.shuffle(&mut rand::rng());
     // Brokers in the same rack are often cut off together, so the first probe prefers another rack.
     let rack = |id| image.broker(id).map(|broker| &broker.rack);
-    peers.stable_sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
+    peers.sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
     if let Some(others) = peers.get_mut(1..) {
         others.shuffle(&mut rand::rng());
     }

@@ -9,7 +9,7 @@ use raftsman_metadata::{
 use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
-use raftsman_types::{BrokerEpoch, IncarnationId, StableSort, Uuid};
+use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
 use tonic::service::Routes;
@@ -346,7 +346,7 @@ fn registration(state: &BrokerState) -> Registration {
         security_protocol: l.security_protocol.code(),
     };
     let mut listeners: Vec<Listener> = config.listeners.iter().map(endpoint).collect();
-    listeners.stable_sort_by_key(|listener| listener.name != config.inter_broker_listener);
+    listeners.sort_by_key(|listener| listener.name != config.inter_broker_listener);
     let mut features = raftsman_metadata::features::SUPPORTED.to_vec();
     features.push((raftsman_metadata::features::BROKER_BEHAVIOR, 0, 1));
     features.extend(config.serves_schemas.then_some(crate::schemas::SERVES_SCHEMAS));

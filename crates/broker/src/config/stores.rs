@@ -3,7 +3,7 @@ use std::fmt::Debug;
 
 use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::listener;
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 /// Validates dynamic changes to a node's listener keystores and truststores, before the changes are applied.
 pub trait Stores: Debug + Send + Sync {
@@ -18,7 +18,5 @@ pub trait Stores: Debug + Send + Sync {
 /// A broker's dynamic keystore and truststore settings.
 pub fn altered_stores(image: &MetadataImage, broker: BrokerId) -> BTreeMap<String, String> {
     let own = image.configs.get(&ConfigResource::broker(broker)).into_iter().flat_map(|own| own.iter());
-    own.filter(|(key, _)| listener::is_store(key))
-        .map(|(key, value)| (key.to_string(), value.to_string()))
-        .collect_map()
+    own.filter(|(key, _)| listener::is_store(key)).map(|(key, value)| (key.to_string(), value.to_string())).collect()
 }

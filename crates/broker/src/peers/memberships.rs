@@ -8,7 +8,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use raftsman_types::{BrokerId, CollectMap, ErrorCode};
+use raftsman_types::{BrokerId, ErrorCode};
 
 use super::Peers;
 use super::batches::BatchItem;
@@ -83,7 +83,7 @@ fn partition_results(asked: &AddPartitions, result: Option<AddPartitionsToTxnRes
             let partitions = topic.results_by_partition.into_iter();
             partitions.map(move |p| ((name.clone(), p.partition_index), ErrorCode::from_code(p.partition_error_code)))
         })
-        .collect_map();
+        .collect();
     let outcome = |partition: &Partition| found.get(partition).copied().unwrap_or(ErrorCode::NetworkException);
     asked.partitions.iter().map(|partition| (partition.clone(), outcome(partition))).collect()
 }

@@ -1,12 +1,13 @@
 //! Warns of unfinished jobs that retention is about to remove, or has removed.
 
 use std::cell::LazyCell;
+use std::collections::BTreeMap;
 
 use raftsman_coordinator::share_state::{Key, Stored};
 use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_replica::ReplicaMeasures;
 use raftsman_settings::TopicConfig;
-use raftsman_types::{BrokerId, CollectMap, TopicId, WallTime, size, span};
+use raftsman_types::{BrokerId, TopicId, WallTime, size, span};
 
 use super::{Backlog, Finding, ShareService};
 
@@ -17,14 +18,8 @@ impl ShareService {
     /// Finds the backlogs that have used half of their topic's retention.
     pub(crate) fn endangered_jobs(&self, own_id: BrokerId, file: &StaticSettings) -> Vec<Finding> {
         let image = self.0.shared.image();
-        let logs = LazyCell::new(|| {
-            self.0
-                .shared
-                .replicas
-                .measure()
-                .into_iter()
-                .map(|log| ((log.topic.clone(), log.partition), log))
-                .collect_map()
+        let logs = LazyCell::new(|| -> BTreeMap<_, _> {
+            self.0.shared.replicas.measure().into_iter().map(|log| ((log.topic.clone(), log.partition), log)).collect()
         });
         let backlogs = self.backlogs().into_iter().filter(|(.., backlog)| backlog.records > 0);
         let findings = backlogs.filter_map(|(group, at, backlog)| {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use raftsman_metadata::{ConfigResourceType, MetadataImage};
 use raftsman_records::{Compression, decompress};
 use raftsman_settings::{ClientTrait, MetricsSubscription};
-use raftsman_types::{ErrorCode, StableSort, Uuid};
+use raftsman_types::{ErrorCode, Uuid};
 
 use super::otlp::{Point, decode};
 
@@ -79,7 +79,7 @@ impl Subscription {
             all.filter(|wanted| !wanted.metrics.is_empty() && wanted.matches(about)).collect();
         let interval = wanted.iter().map(|wanted| wanted.interval).min().unwrap_or(UNWANTED_INTERVAL);
         let mut metrics: Vec<Arc<str>> = wanted.into_iter().flat_map(|wanted| wanted.metrics).collect();
-        metrics.stable_sort();
+        metrics.sort();
         metrics.dedup();
         if metrics.iter().any(|name| &**name == "*") {
             // Clients before Kafka 4 do not understand `*`, so send the empty prefix, which matches all metrics.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message;
-use raftsman_types::CollectMap;
 
 #[derive(Clone, PartialEq, Message)]
 struct MetricsData {
@@ -139,7 +138,7 @@ fn labels(attributes: Vec<KeyValue>) -> BTreeMap<String, String> {
         let other = || value.number.map(|number| number.to_string()).or(value.flag.map(|flag| flag.to_string()));
         value.text.clone().or_else(other)
     };
-    attributes.into_iter().filter_map(|attribute| Some((attribute.key, attribute.value.and_then(text)?))).collect_map()
+    attributes.into_iter().filter_map(|attribute| Some((attribute.key, attribute.value.and_then(text)?))).collect()
 }
 
 #[cfg(test)]

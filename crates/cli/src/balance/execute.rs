@@ -6,7 +6,7 @@ use raftsman_balancer::{Plan, Reason, plan};
 use raftsman_client::{Client, ElectionType};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{complain, count, say};
-use raftsman_types::{BrokerId, CollectMap, TopicPartition, listed};
+use raftsman_types::{BrokerId, TopicPartition, listed};
 
 use super::BalanceArguments;
 use super::drain;
@@ -227,8 +227,8 @@ impl<'a> PlanExecution<'a> {
 
     /// Sets limits for all moves of this run.
     async fn limit(&self, rate: i64) -> Result<(), Failure> {
-        let mut wanted: BTreeMap<TopicPartition, Vec<i32>> = self.waiting.iter().cloned().collect_map();
-        let mut current = wanted.keys().map(|at| (at.clone(), self.current(at))).collect_map();
+        let mut wanted: BTreeMap<TopicPartition, Vec<i32>> = self.waiting.iter().cloned().collect();
+        let mut current: BTreeMap<_, _> = wanted.keys().map(|at| (at.clone(), self.current(at))).collect();
         for moved in &self.survey.moving {
             wanted.insert(moved.at.clone(), self.current(&moved.at));
             let old = moved.replicas.iter().copied().filter(|id| !moved.adding.contains(id)).collect();

@@ -12,7 +12,7 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
 use raftsman_tools::output::count;
 use raftsman_tools::reassign_partitions::plan::Plan as Assignment;
-use raftsman_types::{BrokerId, CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 use super::BalanceArguments;
 
@@ -101,7 +101,7 @@ impl ClusterSnapshot {
     /// The new replicas of a plan's partitions.
     pub fn reassignment(&self, plan: &Plan) -> Assignment {
         let ids = |replicas: &[BrokerId]| replicas.iter().map(|id| id.0).collect();
-        plan.moves.iter().map(|moved| (self.partitions[moved.partition].clone(), ids(&moved.replicas))).collect_map()
+        plan.moves.iter().map(|moved| (self.partitions[moved.partition].clone(), ids(&moved.replicas))).collect()
     }
 
     /// The size of one replica.
@@ -140,10 +140,9 @@ fn survey(
         let size = sizes.entry(at).or_default();
         *size = (*size).max(*bytes).min(MAX_BYTES);
     }
-    let targets: BTreeMap<&TopicPartition, Vec<i32>> =
-        moving.iter().map(|moved| (&moved.at, target(moved))).collect_map();
+    let targets: BTreeMap<&TopicPartition, Vec<i32>> = moving.iter().map(|moved| (&moved.at, target(moved))).collect();
     let mut found = ClusterSnapshot {
-        disks: disks.iter().filter_map(|(id, of)| Some((BrokerId(*id), space(of)?))).collect_map(),
+        disks: disks.iter().filter_map(|(id, of)| Some((BrokerId(*id), space(of)?))).collect(),
         max_disk_usage,
         ..ClusterSnapshot::default()
     };

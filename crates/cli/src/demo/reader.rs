@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, Found, OffsetReset, StartAt};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::load::name_of;
 use super::progress::SharedProgress;
@@ -80,7 +80,7 @@ struct ReadPositions {
 
 impl ReadPositions {
     fn new(partitions: i32) -> ReadPositions {
-        ReadPositions { next: (0..partitions).map(|partition| (partition, 0)).collect_map() }
+        ReadPositions { next: (0..partitions).map(|partition| (partition, 0)).collect() }
     }
 
     /// Notes a record. An offset that goes back is an error of the reader itself.
@@ -95,7 +95,7 @@ impl ReadPositions {
 
     /// The partitions that are not read up to their high watermark, which is unknown until it was told.
     fn missing(&self, ends: impl Iterator<Item = (i32, i64)>) -> Vec<i32> {
-        let ends: BTreeMap<i32, i64> = ends.collect_map();
+        let ends: BTreeMap<i32, i64> = ends.collect();
         let is_missing = |(partition, next): &(&i32, &i64)| ends.get(partition).is_none_or(|end| next < &end);
         self.next.iter().filter(is_missing).map(|(partition, _)| *partition).collect()
     }

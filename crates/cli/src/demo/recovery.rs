@@ -2,8 +2,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use raftsman_types::CollectMap;
-
 /// Waits, partition by partition, for the first new ack after a kill.
 ///
 /// Only records that were handed to the producer after the kill count. An earlier one may have been
@@ -18,7 +16,7 @@ pub struct Recovery {
 impl Recovery {
     /// A kill at `killed_at` that held up these partitions.
     pub fn new(killed_at: Instant, affected: &[i32]) -> Recovery {
-        Recovery { killed_at, gaps: affected.iter().map(|partition| (*partition, None)).collect_map() }
+        Recovery { killed_at, gaps: affected.iter().map(|partition| (*partition, None)).collect() }
     }
 
     /// Notes the ack of a record that was sent at `sent`.

@@ -2,7 +2,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use raftsman_client::Metadata;
-use raftsman_types::CollectMap;
 
 /// What the demo looks at of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +40,7 @@ pub fn states_of(metadata: &Metadata, topic: &str) -> Vec<PartitionState> {
 /// How many partitions each node leads.
 pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, usize> {
     let count = |node: i32| partitions.iter().filter(|partition| partition.leader == Some(node)).count();
-    nodes.iter().map(|node| (*node, count(*node))).collect_map()
+    nodes.iter().map(|node| (*node, count(*node))).collect()
 }
 
 /// Checks that the topic has recovered: every replica is in sync, leadership is spread, and every

@@ -4,7 +4,6 @@ use raftsman_client::{ClusterDescription, NodeDescription};
 use raftsman_health::{Finding, Report};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::SERVERS_VARIABLE;
-use raftsman_types::StableSort;
 use serde_json::{Value, json};
 
 use super::remedies::Remedies;
@@ -67,7 +66,7 @@ pub(super) fn to_json(chosen: &Checked, local: Option<&Checked>, remedies: &Reme
 
 fn report_to_json(report: &Report, cluster: &ClusterDescription, remedies: &Remedies) -> Value {
     let mut brokers = Vec::from_iter(&cluster.brokers);
-    brokers.stable_sort_by_key(|broker| broker.node_id);
+    brokers.sort_by_key(|broker| broker.node_id);
     let broker = |it: &NodeDescription| json!({ "id": it.node_id, "address": format!("{}:{}", it.host, it.port), "state": report.state(it) });
     let finding = |it: Finding| {
         json!({

@@ -13,7 +13,7 @@ use raftsman_protocol::messages::describe_links::DescribeLinksRequest;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
-use raftsman_types::{StableSort, listed};
+use raftsman_types::listed;
 
 use super::local_groups::{self, is_following};
 
@@ -184,7 +184,7 @@ pub(super) fn print_changes(response: &AlterLinkResponse) {
         table.print();
     }
     let mut notes: Vec<_> = response.notes.iter().filter(|note| is_general(&note.kind)).collect();
-    notes.stable_sort_by_key(|note| &note.message);
+    notes.sort_by_key(|note| &note.message);
     for same in notes.chunk_by(|a, b| a.message == b.message) {
         let subjects = listed(same.iter().map(|note| &note.subject), usize::MAX);
         let level = if matches!(&*same[0].kind, "replicas" | "credentials") { "Warning" } else { "Note" };

@@ -11,7 +11,7 @@ use raftsman_client::{Client, ClientError, GroupListing, OffsetAt};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_metadata::{NamePattern, NoteKind};
 use raftsman_tools::output::say;
-use raftsman_types::{CollectMap, ErrorCode, Offset, TopicPartition, listed};
+use raftsman_types::{ErrorCode, Offset, TopicPartition, listed};
 
 const GROUPS_SHOWN: usize = 20;
 const REQUESTS_IN_FLIGHT: usize = 30;
@@ -146,9 +146,9 @@ async fn describe(client: &Client, group: &GroupListing, topics: &BTreeSet<&str>
     let mut ends: BTreeMap<TopicPartition, Offset> = if is_share {
         let partitions = client.share_partitions(&id, true).await?.into_iter();
         let finished_end = |bounds: Option<Vec<Offset>>| bounds?.last().copied();
-        partitions.map(|(at, it)| (at, finished_end(it.finished_bounds).unwrap_or(it.start_offset))).collect_map()
+        partitions.map(|(at, it)| (at, finished_end(it.finished_bounds).unwrap_or(it.start_offset))).collect()
     } else {
-        client.committed_offsets(&id).await?.into_iter().map(|(at, it)| (at, it.offset)).collect_map()
+        client.committed_offsets(&id).await?.into_iter().map(|(at, it)| (at, it.offset)).collect()
     };
     ends.retain(|at, end| *end > 0 && topics.contains(&*at.topic));
     if !ends.is_empty() {

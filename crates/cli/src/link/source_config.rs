@@ -10,7 +10,6 @@ use raftsman_settings::syntax::{Placeholder, properties};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{ClientProperties, Properties};
 use raftsman_tools::output::complain;
-use raftsman_types::CollectMap;
 
 /// The client settings for the source. If the file declares config providers, its placeholders are
 /// resolved on this machine. Otherwise they are references that the brokers resolve.
@@ -31,7 +30,7 @@ pub(super) fn source_properties(file: Option<&Path>) -> Result<(BTreeMap<String,
         Properties::clone(&*ClientProperties::read(None, &values)?)
     } else {
         // Only the brokers can tell which of these apply.
-        let properties = Properties::new(values.iter().cloned().collect_map());
+        let properties = Properties::new(values.iter().cloned().collect());
         values.iter().filter(|(key, _)| is_security(key)).for_each(|(key, _)| _ = properties.get(key));
         properties
     };

@@ -16,7 +16,6 @@ use raftsman_tools::dialog::Format;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{complain, say};
 use raftsman_tools::short::time_or_age_ms;
-use raftsman_types::StableSort;
 use serde_json::{Value, json};
 
 const EXAMPLES: &str = "Examples:
@@ -145,8 +144,7 @@ async fn find(
     entries.retain(|Entry { directory, .. }| {
         period.contains(&directory.since_ms) && filter.partition.is_none_or(|index| index == directory.partition)
     });
-    entries
-        .stable_sort_by_key(|Entry { directory: it, .. }| (it.topic.clone(), it.topic_id, it.partition, it.since_ms));
+    entries.sort_by_key(|Entry { directory: it, .. }| (it.topic.clone(), it.topic_id, it.partition, it.since_ms));
     Ok(entries)
 }
 

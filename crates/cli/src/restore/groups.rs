@@ -14,7 +14,7 @@ use raftsman_protocol::{DecodeError, Message, Reader};
 use raftsman_records::Record;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
-use raftsman_types::{CollectMap, ErrorCode, Offset, TopicId, TopicPartition};
+use raftsman_types::{ErrorCode, Offset, TopicId, TopicPartition};
 
 use super::Restore;
 use super::plan::Plan;
@@ -97,7 +97,7 @@ async fn offsets_in_backup(
     restored: &[Plan],
     kind: Kind,
 ) -> Result<BTreeMap<String, GroupProgress>, Failure> {
-    let plans: BTreeMap<TopicId, &Plan> = restored.iter().map(|plan| (plan.old_id, plan)).collect_map();
+    let plans: BTreeMap<TopicId, &Plan> = restored.iter().map(|plan| (plan.old_id, plan)).collect();
     let mut groups: BTreeMap<String, GroupProgress> = BTreeMap::new();
     for ((group, topic_id, partition), mut progress) in replay_backup(restore, &plans, kind).await? {
         let plan = plans[&topic_id];
@@ -202,12 +202,12 @@ async fn commit(client: &Client, kind: Kind, group: &str, mut progress: GroupPro
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
         Err(error) => return Err(error),
     }
-    let offsets: Offsets = progress.iter().map(|(at, progress)| (at.clone(), progress.offset)).collect_map();
+    let offsets: Offsets = progress.iter().map(|(at, progress)| (at.clone(), progress.offset)).collect();
     let finished = progress.into_iter().map(|(at, progress)| (at, progress.finished));
     match kind {
         _ if offsets.is_empty() => return Ok(false),
         Kind::Consumer => client.alter_offsets(group, &offsets).await?,
-        Kind::Share => client.restore_share_offsets(group, &offsets, finished.collect_map()).await?,
+        Kind::Share => client.restore_share_offsets(group, &offsets, finished.collect()).await?,
     }
     Ok(true)
 }

@@ -10,7 +10,7 @@ use raftsman_tiering::{Bucket, BucketError, ObjectPrefix, SnapshotName};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
-use raftsman_types::{Offset, StableSort, TopicId, TopicIdPartition};
+use raftsman_types::{Offset, TopicId, TopicIdPartition};
 
 use super::RestoreArguments;
 use super::backup::{Backup, find, last_of_earlier_generations, time_of};
@@ -92,7 +92,7 @@ impl Inventory<'_> {
         };
         let mut topics = Vec::from_iter(&backup.image.topic_ids);
         topics.retain(|(topic, _)| only.is_none_or(|only| *only == ***topic));
-        topics.stable_sort_by_key(|(_, id)| Some(**id) != self.suspect);
+        topics.sort_by_key(|(_, id)| Some(**id) != self.suspect);
         for (topic, id) in topics {
             if let Some(defect) = self.topic_defect(&backup, *id).await? {
                 self.suspect = Some(*id);

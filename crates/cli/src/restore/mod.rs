@@ -30,7 +30,7 @@ use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{block_on, key_value, parse_datetime, read_values};
 use raftsman_tools::output::{complain, count, say};
-use raftsman_types::{CollectMap, is_internal_topic};
+use raftsman_types::is_internal_topic;
 
 use backup::Backup;
 
@@ -204,8 +204,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     let broker = live.first().ok_or_else(|| Failure::Message("the cluster has no live broker".to_owned()))?;
     let entries =
         client.describe_configs(&ConfigResource { kind: ResourceKind::Broker, name: broker.to_string() }).await?;
-    let settings: StaticSettings =
-        entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect_map();
+    let settings: StaticSettings = entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
     let enable = node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
     let of_cluster = BucketConfig::url_in(&|name| settings.get(name).cloned()).map_err(invalid_bucket)?;
     let Some(of_cluster) = of_cluster.filter(|_| enable.set_in(&settings) == Some(true)) else {

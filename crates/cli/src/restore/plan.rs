@@ -9,7 +9,7 @@ use raftsman_metadata::{
 };
 use raftsman_settings::{ConfigKey, InvalidConfig, Restored, TopicConfig, topic};
 use raftsman_tiering::is_incomplete;
-use raftsman_types::{CollectMap, TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 use ring::digest::{SHA256, digest};
 
 pub(super) struct Plan {
@@ -88,7 +88,7 @@ impl Plan {
             partitions: self.partitions.len().try_into().ok(),
             replication_factor: self.old_replicas.min(brokers).try_into().ok(),
             assignments: Vec::new(),
-            configs: self.configs.clone().into_iter().chain(TopicSource::Backup(restored).to_entries()).collect_map(),
+            configs: self.configs.clone().into_iter().chain(TopicSource::Backup(restored).to_entries()).collect(),
         }
     }
 }
@@ -101,7 +101,7 @@ fn settings(
     let own = image.configs.get(&ConfigResource::topic(old.name.clone())).cloned().unwrap_or_default();
     let before = image.topic_config(&old.name, None, old_defaults)?;
     let by_default = MetadataImage::default().topic_config(&old.name, None, new_defaults)?;
-    let mut configs = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
+    let mut configs: BTreeMap<_, _> = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
     for key in TopicConfig::KEYS {
         match key.handling.restored {
             Restored::IfSet => {}

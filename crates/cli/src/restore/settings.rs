@@ -1,6 +1,6 @@
 //! Restores cluster-wide settings, quotas and ACLs. Existing values are kept.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{
     AclCreation, ClientError, ConfigChange, ConfigResource, ConfigSource, QuotaEntity, ResourceKind,
@@ -8,7 +8,6 @@ use raftsman_client::{
 use raftsman_metadata::{ConfigResourceType, Settings};
 use raftsman_protocol::Str;
 use raftsman_tools::output::{count, say};
-use raftsman_types::CollectMap;
 
 use super::Restore;
 
@@ -83,10 +82,10 @@ async fn add_quotas(restore: &Restore<'_>) -> Result<(), ClientError> {
     if quotas.is_empty() {
         return Ok(());
     }
-    let present = restore.client.describe_quotas(&[]).await?.into_iter().collect_map();
+    let present: BTreeMap<_, _> = restore.client.describe_quotas(&[]).await?.into_iter().collect();
     let mut added = 0;
     for ((entity, kind), value) in quotas {
-        let entity: QuotaEntity = entity.parts().into_iter().map(|(part, name)| (part.to_owned(), name)).collect_map();
+        let entity: QuotaEntity = entity.parts().into_iter().map(|(part, name)| (part.to_owned(), name)).collect();
         if !present.get(&entity).is_some_and(|limits| limits.contains_key(kind.key())) {
             restore.client.alter_quotas(&entity, &[(kind.key(), Some(*value))]).await?;
             added += 1;

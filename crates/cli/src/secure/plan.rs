@@ -7,7 +7,6 @@ use std::str::FromStr;
 
 use raftsman_net::join_host_port;
 use raftsman_settings::syntax::properties;
-use raftsman_types::CollectMap;
 
 /// The names under which a node is reached. The first is the one that it advertises.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,7 +105,7 @@ impl Plan {
 
     pub fn parse(text: &str) -> Result<Plan, String> {
         let all = properties::parse(text).map_err(|error| error.to_string())?;
-        let values: BTreeMap<String, String> = all.into_iter().map(|line| (line.key, line.value)).collect_map();
+        let values: BTreeMap<String, String> = all.into_iter().map(|line| (line.key, line.value)).collect();
         let nodes = (1..).map(|id| format!("node.{id}")).take_while(|key| values.contains_key(key));
         let plan = Plan {
             nodes: nodes.map(|key| value(&values, &key)).collect::<Result<_, _>>()?,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftsman_protocol::messages::verify_replicas::{OpenTransaction, VerifiedReplica};
-use raftsman_types::{Offset, StableSort};
+use raftsman_types::Offset;
 
 use super::live_keys::Unmatched;
 use super::replica::{ReplicaCheck, State};
@@ -62,7 +62,7 @@ pub fn group<T: Ord>(values: impl IntoIterator<Item = (i32, T)>) -> Vec<(Vec<i32
     let mut groups: BTreeMap<T, Vec<i32>> = BTreeMap::new();
     values.into_iter().for_each(|(node_id, value)| groups.entry(value).or_default().push(node_id));
     let mut groups = Vec::from_iter(groups.into_iter().map(|(value, nodes)| (nodes, value)));
-    groups.stable_sort();
+    groups.sort();
     groups
 }
 

@@ -21,7 +21,7 @@ use raftsman_client::{Client, Metadata};
 use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
-use raftsman_types::{ErrorCode, StableSort, TopicIdPartition};
+use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use broker::Round;
 use partition::PartitionCheck;
@@ -112,6 +112,6 @@ fn select(metadata: &Metadata, names: &[String]) -> Result<Vec<ReplicaCheck>, Fa
             replicas.extend(partition.replicas.iter().map(|node_id| ReplicaCheck::new(at, name.clone(), *node_id)));
         }
     }
-    replicas.stable_sort_by_key(|replica| (replica.topic.clone(), replica.at.partition, replica.node_id));
+    replicas.sort_by_key(|replica| (replica.topic.clone(), replica.at.partition, replica.node_id));
     Ok(replicas)
 }

@@ -10,7 +10,6 @@ use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_protocol::messages::list_config_resources::ListConfigResourcesRequest;
-use raftsman_types::CollectMap;
 
 use crate::connection::check;
 use crate::{Client, ClientError};
@@ -181,7 +180,7 @@ impl Client {
             let entry = result.configs.iter().find(|entry| entry.name.as_str() == key)?;
             Some((result.resource_name.to_string(), entry.value.as_ref()?.to_string()))
         };
-        Ok(response.results.iter().filter_map(value).collect_map())
+        Ok(response.results.iter().filter_map(value).collect())
     }
 
     /// One setting of a broker, `None` where it has no value.

@@ -1,7 +1,7 @@
 //! The racks and disks of brokers, for placing replicas.
 
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
-use raftsman_types::{ErrorCode, StableSort, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::at;
 use crate::connection::check;
@@ -45,7 +45,7 @@ impl Client {
             is_fenced: b.is_fenced,
         });
         let mut brokers: Vec<RegisteredBroker> = broker.collect();
-        brokers.stable_sort_by_key(|broker| broker.node_id);
+        brokers.sort_by_key(|broker| broker.node_id);
         Ok(brokers)
     }
 

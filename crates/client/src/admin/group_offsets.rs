@@ -10,7 +10,7 @@ use raftsman_protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::{ByPartition, CoordinatorKey, at, by_topic};
 use crate::connection::check;
@@ -40,7 +40,7 @@ impl Client {
         group_id: &str,
     ) -> Result<BTreeMap<TopicPartition, CommittedOffset>, ClientError> {
         let all = self.offsets_with_metadata(group_id, false).await?.into_iter();
-        Ok(all.map(|(at, (offset, _))| (at, offset)).filter(|(_, it)| it.offset >= 0).collect_map())
+        Ok(all.map(|(at, (offset, _))| (at, offset)).filter(|(_, it)| it.offset >= 0).collect())
     }
 
     /// Like [`Client::committed_offsets`], with each offset's metadata, and including negative offsets. With

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
 };
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::{ByPartition, at};
 use crate::connection::check;
@@ -106,7 +106,7 @@ impl Client {
             let result = check(partition.error_code, None, || format!("moving {at} on broker {node_id}"));
             (at, result)
         });
-        Ok(results.collect_map())
+        Ok(results.collect())
     }
 
     /// The log directories of a broker, with their replicas.
@@ -130,7 +130,7 @@ fn outcomes(response: &DeleteRecordsResponse) -> ByPartition<i64> {
         let result = check(partition.error_code, None, || format!("deleting records of {at}"));
         (at, result.map(|()| partition.low_watermark))
     });
-    outcomes.collect_map()
+    outcomes.collect()
 }
 
 fn log_dir(result: &DescribeLogDirsResult) -> LogDirDescription {

@@ -36,7 +36,7 @@ use std::sync::Arc;
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::{Request, Str};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
 use crate::client::UNKNOWN_PARTITION_TIMEOUT;
@@ -222,7 +222,7 @@ impl Client {
             let metadata = match self.describe_topics(Some(&topics)).await {
                 Ok(metadata) => metadata,
                 Err(error) => {
-                    return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect_map());
+                    return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect());
                 }
             };
             for at in partitions {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use crate::{Client, ClientError, OffsetAt};
 
@@ -70,7 +70,7 @@ impl Client {
         Ok(match to {
             ResetTo::Log(wanted) => self.plan_at(partitions, wanted).await?,
             ResetTo::Offset(offset) => {
-                self.plan_within_logs(partitions.into_iter().map(|at| (at, offset)).collect_map()).await?
+                self.plan_within_logs(partitions.into_iter().map(|at| (at, offset)).collect()).await?
             }
             ResetTo::Shift(by) => {
                 let shifted = |at| match current.get(&at) {
@@ -121,6 +121,6 @@ impl Client {
             (Some(&(start, _)), _) if wanted < start => (at, (start, Some(Adjustment::BeforeStart { wanted }))),
             _ => (at, (wanted, None)),
         };
-        Ok(wanted.into_iter().map(limit).collect_map())
+        Ok(wanted.into_iter().map(limit).collect())
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
@@ -90,7 +90,7 @@ impl Client {
         };
         let listed = self.send_to_leaders(partitions, ask).await;
         let stable = listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset)));
-        stable.filter(|(at, offset)| ends.get(at).is_some_and(|end| offset < end)).collect_map()
+        stable.filter(|(at, offset)| ends.get(at).is_some_and(|end| offset < end)).collect()
     }
 
     /// Returns the partitions that no leader serves within `max_wait`, each with its last error. Metadata cannot
@@ -102,7 +102,7 @@ impl Client {
     ) -> BTreeMap<TopicPartition, ClientError> {
         let silent =
             ClientError::TimedOut { ms: max_wait.as_millis(), what: "the leader is not responding".to_owned() };
-        let mut unserved = partitions.into_iter().map(|at| (at, silent.clone())).collect_map();
+        let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
         let asking = async {
             while !unserved.is_empty() {
                 self.probe_leaders(&mut unserved).await;
@@ -134,7 +134,7 @@ impl Client {
                     Ok(connection) => client.request_offsets(&connection, &partitions, OffsetAt::Earliest, false).await,
                     Err(error) => Err(error),
                 };
-                response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect_map())
+                response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
             });
         }
         while let Some(Ok(response)) = asking.join_next().await {

@@ -7,7 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersTopic, ProducerState,
 };
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::{ByPartition, at, by_topic};
 use crate::connection::check;
@@ -44,7 +44,7 @@ impl Client {
             Ok(connection) => ask(connection, partitions.clone()).await,
             Err(error) => Err(error),
         };
-        response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect_map())
+        response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
     }
 }
 

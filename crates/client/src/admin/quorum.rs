@@ -8,7 +8,7 @@ use raftsman_protocol::messages::describe_quorum::{
     DescribeQuorumPartition, DescribeQuorumRequest, DescribeQuorumTopic, ReplicaState,
 };
 use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use raftsman_types::{CollectMap, Uuid};
+use raftsman_types::Uuid;
 
 use crate::connection::check;
 use crate::{Client, ClientError};
@@ -87,7 +87,7 @@ impl Client {
             high_watermark: quorum.high_watermark,
             voters: quorum.current_voters.iter().map(replica).collect(),
             observers: quorum.observers.iter().map(replica).collect(),
-            endpoints: endpoints.collect_map(),
+            endpoints: endpoints.collect(),
         })
     }
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, EntityData, EntryData, OpData};
 use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
-use raftsman_types::CollectMap;
 
 use crate::connection::check;
 use crate::{Client, ClientError};
@@ -94,7 +93,7 @@ impl Client {
             let names = entry.entity.iter();
             let entity = names.map(|e| (e.entity_type.to_string(), e.entity_name.as_ref().map(ToString::to_string)));
             let values = entry.values.iter().map(|value| (value.key.to_string(), value.value));
-            (entity.collect_map(), values.collect_map())
+            (entity.collect(), values.collect())
         });
         Ok(entries.collect())
     }

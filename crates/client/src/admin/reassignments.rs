@@ -5,7 +5,7 @@ use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use raftsman_protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::{ByPartition, at};
 use crate::connection::check;
@@ -82,6 +82,6 @@ impl Client {
             let result = check(partition.error_code, partition.error_message.as_deref(), what);
             (at, result)
         });
-        Ok(results.collect_map())
+        Ok(results.collect())
     }
 }

@@ -15,7 +15,7 @@ use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsResponsePartition, DescribedJobs, DescribedWaiting,
 };
 use raftsman_protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::CoordinatorKey;
 use super::groups::{GroupDescription, GroupMember};
@@ -129,7 +129,7 @@ impl Client {
             .await?
             .into_iter()
             .map(|(at, found)| (at, offset(found)))
-            .collect_map())
+            .collect())
     }
 
     /// The partitions that a share group reads. Kafka and Raftsman before 0.4 ignore `includes_finished`.
@@ -261,7 +261,7 @@ impl Client {
                 let what = || format!("offsets of {}", topic.topic_name);
                 (topic.topic_name.to_string(), check(topic.error_code, topic.error_message.as_deref(), what))
             });
-            Ok(results.collect_map())
+            Ok(results.collect())
         };
         self.retried("deleting offsets", ask).await
     }

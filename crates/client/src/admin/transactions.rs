@@ -10,7 +10,7 @@ use raftsman_protocol::messages::list_transactions::ListTransactionsRequest;
 use raftsman_protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::{CoordinatorKey, at};
 use crate::connection::check;
@@ -146,7 +146,7 @@ impl Client {
                     let result = check(partition.error_code, None, || format!("aborting a transaction in {at}"));
                     (at, result)
                 });
-                Ok(results.collect_map())
+                Ok(results.collect())
             })
             .await;
         results.into_values().next().unwrap_or_else(|| Err(self.empty_response("WriteTxnMarkers")))

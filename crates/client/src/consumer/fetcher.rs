@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -92,7 +92,7 @@ impl Fetcher {
             Position::Offset(offset) => Some((partition.at.clone(), offset)),
             Position::Ask(_) => None,
         };
-        self.assigned.values().filter_map(known).collect_map()
+        self.assigned.values().filter_map(known).collect()
     }
 
     /// Waits for one leader's response, and returns up to about `max_bytes` of its records. If the call fails or is
@@ -359,7 +359,7 @@ async fn ask(
     partitions: Vec<AssignedPartition>,
 ) -> Fetched {
     let seen = client.metadata().version;
-    let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect_map();
+    let asked: BTreeMap<_, _> = partitions.iter().map(|p| (p.at.clone(), p.position)).collect();
     let response = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
         true => request_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
         false => fetch(&client, &options, leader, &partitions).await.map(LeaderResponse::Records),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition, Uuid};
+use raftsman_types::{ErrorCode, TopicPartition, Uuid};
 
 use super::membership::{Membership, ServerAssignment, millis};
 use super::options::GroupProtocol;
@@ -33,8 +33,7 @@ impl Membership {
         }
         let names: Vec<&str> = topics.iter().map(|topic| &**topic).collect();
         let metadata = self.client.refresh(self.client.metadata().version, &names).await?;
-        let names: BTreeMap<Uuid, &Arc<str>> =
-            metadata.topics.iter().map(|(name, topic)| (topic.id.0, name)).collect_map();
+        let names: BTreeMap<Uuid, &Arc<str>> = metadata.topics.iter().map(|(name, topic)| (topic.id.0, name)).collect();
         let mut assigned = Vec::new();
         for (id, partitions) in &self.server_assignment.owned {
             let unknown = || ClientError::server(ErrorCode::UnknownTopicId.code(), None, || format!("topic {id}"));
@@ -72,7 +71,7 @@ impl Membership {
             Duration::from_millis(response.heartbeat_interval_ms.max(1).unsigned_abs().into());
         if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.into_iter().filter(|topic| !topic.partitions.is_empty());
-            self.server_assignment.target = topics.map(|topic| (topic.topic_id, topic.partitions)).collect_map();
+            self.server_assignment.target = topics.map(|topic| (topic.topic_id, topic.partitions)).collect();
             self.server_assignment.target.values_mut().for_each(|partitions| partitions.sort_unstable());
         }
         Ok(self.server_assignment.owned == self.server_assignment.target)

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequest
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use raftsman_protocol::{DecodeError, EncodeError, Message, Reader, Str, Writer};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition, Uuid};
+use raftsman_types::{ErrorCode, TopicPartition, Uuid};
 use tokio::time::Instant;
 
 use super::options::{GroupOptions, GroupProtocol};
@@ -171,8 +171,7 @@ impl Membership {
         }
         let names: Vec<&str> = members.values().flatten().map(|topic| &**topic).collect();
         let metadata = self.client.refresh(self.client.metadata().version, &names).await?;
-        self.assigned_counts =
-            names.iter().map(|name| (Arc::from(*name), metadata.partition_count(name))).collect_map();
+        self.assigned_counts = names.iter().map(|name| (Arc::from(*name), metadata.partition_count(name))).collect();
         assignor
             .assign(&members, &self.assigned_counts)
             .into_iter()

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_net::runtime::BoxFuture;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
 pub use options::{GroupOptions, GroupProtocol};
@@ -212,7 +212,7 @@ impl GroupConsumer {
                 .iter()
                 .filter(|(at, offset)| self.committed.get(at) != Some(offset))
                 .map(|(at, offset)| (at.clone(), *offset))
-                .collect_map();
+                .collect();
             if changed.is_empty() {
                 return Ok(());
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_protocol::messages::share_fetch::{AcquiredRecords, PartitionData, ShareFetchResponse};
-use raftsman_types::{CollectMap, ErrorCode, TopicId, TopicIdPartition, TopicPartition};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition};
 use tokio::time::Instant;
 
 use super::acknowledgements::Acknowledgements;
@@ -61,7 +61,7 @@ impl ShareConsumer {
                             let rejected = rejection(data.error_code, data.error_message.as_deref(), at);
                             rejected.map(|error| (at, error))
                         });
-                        self.settle_sent(broker, &rejections.collect_map());
+                        self.settle_sent(broker, &rejections.collect());
                     }
                     Err(error) => self.lose_session(broker, &error),
                 }
@@ -108,7 +108,7 @@ impl ShareConsumer {
             let rejected = rejection(data.acknowledge_error_code, data.acknowledge_error_message.as_deref(), *at);
             rejected.map(|error| (*at, error))
         });
-        self.settle_sent(broker, &rejections.collect_map());
+        self.settle_sent(broker, &rejections.collect());
         let mut records = Vec::new();
         for (at, data) in all {
             if let Some(error) = rejection(data.error_code, data.error_message.as_deref(), at) {

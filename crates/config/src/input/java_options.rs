@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use raftsman_types::CollectMap;
-
 use super::process::{Variables, process_environment};
 
 /// Environment variables that are passed to the JVM as options. Later ones take precedence.
@@ -43,7 +41,7 @@ impl JavaOptions {
     }
 
     pub fn of_process() -> JavaOptions {
-        JavaOptions::read(&process_environment().collect_map())
+        JavaOptions::read(&process_environment().collect())
     }
 
     pub(crate) fn read(variables: &Variables) -> JavaOptions {

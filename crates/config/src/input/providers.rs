@@ -9,7 +9,6 @@ use raftsman_metadata::NamePattern;
 use raftsman_net::Redaction;
 use raftsman_settings::node;
 use raftsman_settings::syntax::{Placeholder, elements, properties};
-use raftsman_types::CollectMap;
 
 use super::process::{Variables, process_environment, read_text};
 
@@ -31,7 +30,7 @@ pub(super) struct Providers<'a> {
 /// # Errors
 /// A placeholder has no value. The message names the property and says what to do.
 pub fn resolve_placeholders(properties: &mut BTreeMap<String, String>) -> Result<Redaction, String> {
-    let variables = process_environment().collect_map();
+    let variables: BTreeMap<_, _> = process_environment().collect();
     let providers = Providers::new(properties.iter(), &variables);
     for (key, value) in properties.iter_mut().filter(|(key, _)| !key.starts_with(KEY)) {
         *value = providers.resolve(value).map_err(|why| format!("{key}: {why}"))?;
@@ -52,7 +51,7 @@ impl<'a> Providers<'a> {
     ) -> Providers<'a> {
         let own = settings.filter(|(key, value)| key.starts_with(KEY) && !value.is_empty());
         Providers {
-            settings: own.map(|(key, value)| (key.clone(), value.clone())).collect_map(),
+            settings: own.map(|(key, value)| (key.clone(), value.clone())).collect(),
             variables,
             redaction: RefCell::default(),
         }

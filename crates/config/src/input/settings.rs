@@ -7,7 +7,6 @@ use raftsman_settings::syntax::{Placeholder, elements, environment, properties};
 use raftsman_settings::{
     ConfigKey, ConfigUpdate, Holds, List, MissingProtection, Setting, TopicConfig, Value, node, retention, topic,
 };
-use raftsman_types::{CollectMap, StableSort};
 
 use super::error::ConfigError;
 use super::jaas_file::JaasFile;
@@ -45,7 +44,7 @@ impl Settings {
         overrides: &[(String, String)],
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<(Settings, Vec<Warning>), ConfigError> {
-        let env: Variables = env.collect_map();
+        let env: Variables = env.collect();
         let java_options = JavaOptions::read(&env);
         let file = path.map(|path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
         let mut settings = Settings { file, java_options, ..Settings::default() };
@@ -59,7 +58,7 @@ impl Settings {
             })
             .collect();
         // Variables with the prefix `KAFKA_CFG_` sort last, and so take precedence.
-        variables.stable_sort();
+        variables.sort();
         for (_, name, key, value) in variables {
             settings.set(key, value, Source::Environment(name.clone()));
         }
@@ -322,7 +321,7 @@ impl Settings {
             ConfigKey::of_node_or_listener(key).is_some_and(|known| known.has_effect && !known.is_sensitive())
         };
         let unresolved = |key: &str| self.unresolved.get(key).filter(|_| !is_needed(key));
-        known.map(|(key, (value, _))| (key.clone(), unresolved(key).unwrap_or(value).clone())).collect_map()
+        known.map(|(key, (value, _))| (key.clone(), unresolved(key).unwrap_or(value).clone())).collect()
     }
 }
 

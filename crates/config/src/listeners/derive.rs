@@ -2,7 +2,6 @@
 //! which are for clients, brokers and controllers, and which addresses to advertise.
 
 use raftsman_settings::{List, Setting, node};
-use raftsman_types::{CollectMap, StableSort};
 
 use super::authentication::{authenticates, is_secured};
 use super::defaults;
@@ -51,9 +50,8 @@ impl ListenerMap {
             .map(|l| advertised_endpoint(l, &configured, &mut own_host))
             .collect::<Result<Vec<_>, _>>()?;
         check_advertised(settings, &advertised, &configured, &controller_names, &brokers)?;
-        controllers.stable_sort_by_key(|it| {
-            (!has_quorum_port(settings, it), controller_names.iter().position(|n| *n == it.name))
-        });
+        controllers
+            .sort_by_key(|it| (!has_quorum_port(settings, it), controller_names.iter().position(|n| *n == it.name)));
         let mut controllers = controllers.into_iter();
         let controller = controllers.next();
         let of_controllers = controller.as_ref().map_or(&controller_names[0], |listener| &listener.name).clone();
@@ -64,7 +62,7 @@ impl ListenerMap {
         let map = ListenerMap {
             broker: brokers,
             advertised,
-            automatic_hosts: own_host.automatic().iter().map(|name| (name.clone(), None)).collect_map(),
+            automatic_hosts: own_host.automatic().iter().map(|name| (name.clone(), None)).collect(),
             protocols,
             inter_broker,
             of_controllers,

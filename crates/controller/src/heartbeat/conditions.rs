@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokenLink, BrokerCondition, MetadataImage};
-use raftsman_types::{BrokerEpoch, BrokerId, CollectMap, MonotonicTime};
+use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime};
 
 use super::HEARTBEAT_INTERVAL;
 use crate::decide::{BrokerReference, Fitness};
@@ -75,9 +75,8 @@ impl Conditions {
             let peers = peers.filter(move |(to, epoch)| *to != from && is_serving(image, **to, **epoch));
             peers.map(|(to, _)| BrokenLink { from: *from, to: *to })
         });
-        self.suspected = reported
-            .map(|link| (link, self.suspected.get(&link).copied().unwrap_or(now + self.extra_wait)))
-            .collect_map();
+        self.suspected =
+            reported.map(|link| (link, self.suspected.get(&link).copied().unwrap_or(now + self.extra_wait))).collect();
     }
 
     fn fitness(&self, now: MonotonicTime, image: &MetadataImage) -> Fitness {

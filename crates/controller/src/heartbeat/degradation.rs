@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, Demotion, DemotionCause, MetadataImage, SlowResource, Slowness, StaticSettings};
 use raftsman_settings::node::BROKER_DEMOTION_THRESHOLD_MS;
-use raftsman_types::{BrokerId, MonotonicTime, StableSort};
+use raftsman_types::{BrokerId, MonotonicTime};
 
 use crate::decide::{BrokerReference, Fitness, is_demotion_enabled, why_not_demotable};
 
@@ -202,7 +202,7 @@ impl Degradation {
             let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, broker, resource, threshold_ms));
             self.slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
         }
-        self.slow.stable_sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
+        self.slow.sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
     }
 
     /// Returns the demotions to begin and to end. Call it after each round, and when `fitness` has changed.

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
-use raftsman_types::{BrokerId, CollectMap, ErrorCode, MonotonicTime, PauseDetector};
+use raftsman_types::{BrokerId, ErrorCode, MonotonicTime, PauseDetector};
 
 use super::session::Session;
 use super::{
@@ -111,7 +111,7 @@ impl Sessions {
 
     /// Returns each broker's liveness, and whether the broker is stopping. Decisions get a copy of this map.
     pub fn states(&self) -> BTreeMap<BrokerId, (Liveness, bool)> {
-        self.by_broker.iter().map(|(id, session)| (*id, (self.liveness(*id), session.wants_shutdown))).collect_map()
+        self.by_broker.iter().map(|(id, session)| (*id, (self.liveness(*id), session.wants_shutdown))).collect()
     }
 
     pub fn is_stopping(&self, broker: BrokerId) -> bool {

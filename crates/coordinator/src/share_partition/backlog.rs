@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use raftsman_types::{Offset, StableSort, WallTime};
+use raftsman_types::{Offset, WallTime};
 
 use super::Inspection;
 
@@ -13,7 +13,7 @@ pub struct OffsetRanges(Vec<Range<Offset>>);
 impl OffsetRanges {
     /// The offsets of `all` that are in none of the `excluded` ranges.
     pub fn new(all: Range<Offset>, mut excluded: Vec<Range<Offset>>) -> OffsetRanges {
-        excluded.stable_sort_by_key(|range| range.start);
+        excluded.sort_by_key(|range| range.start);
         let mut ranges = Vec::new();
         let mut next = all.start;
         for range in excluded.into_iter().filter(|range| !range.is_empty()) {

@@ -1,4 +1,4 @@
-use raftsman_types::{Offset, StableSort};
+use raftsman_types::Offset;
 
 use super::record::Update;
 use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, NOT_BEGUN, StateBatch, Stored};
@@ -41,7 +41,7 @@ fn merge_by(
     rank: fn(&StateBatch) -> Rank,
 ) -> Vec<StateBatch> {
     let mut written = written.to_vec();
-    written.stable_sort_by_key(|batch| batch.first);
+    written.sort_by_key(|batch| batch.first);
     let mut merged = Merged { batches: Vec::with_capacity(known.len() + written.len()), next: start };
     for new in &written {
         while let Some((old, rest)) = known.split_first().filter(|(old, _)| old.first <= new.last) {

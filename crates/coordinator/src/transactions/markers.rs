@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{Backoff, CollectMap, ErrorCode};
+use raftsman_types::{Backoff, ErrorCode};
 
 use super::activity::MarkerProgress;
 use super::serve::Current;
@@ -101,7 +101,7 @@ fn markers(id: &Str, ending: &Transaction, end: TransactionEnd, left: Option<&Ve
         producer: ending.producer,
         end,
         partitions: left.cloned().unwrap_or_else(|| ending.partitions.iter().cloned().collect()),
-        topic_ids: TopicIds(ending.topic_ids.iter().cloned().collect_map()),
+        topic_ids: TopicIds(ending.topic_ids.iter().cloned().collect()),
         is_deferred: false,
         bumps_epoch: ending.bumps_epoch,
     })

@@ -1,13 +1,13 @@
 //! Groups of all types, with their consumer lag.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
 use raftsman_client::any_group::{Group, Kind, ask};
 use raftsman_client::group_lag::{GroupLags, LagBounds, Stall};
 use raftsman_client::{GroupListing, WaitingRecords};
 use raftsman_metadata::{MetadataImage, Resource};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -53,7 +53,7 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
         groups.iter_mut().for_each(|group| hide_topics(group, &user));
         groups.retain(|group| topic.is_none_or(|topic| group.partitions().iter().any(|at| *at.topic == *topic)));
         let lags = lag::measure(&console, &user.client, &groups, lag::uncommitted(&groups)).await;
-        let details = groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
+        let details: BTreeMap<_, _> = groups.iter().map(|group| (&group.described.group_id, group)).collect();
         for listed in asked.iter().filter(|group| topic.is_none() || details.contains_key(&group.group_id)) {
             let group = details.get(&listed.group_id).copied();
             let mut row = summary(listed, group, &lags);

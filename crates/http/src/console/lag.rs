@@ -7,7 +7,7 @@ use raftsman_client::any_group::{Group, ask_all};
 use raftsman_client::group_lag::{ConsumerLag, GroupLags, LagBounds};
 use raftsman_client::{Client, GroupListing, OffsetAt, Offsets};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{CollectMap, TopicIdPartition, TopicPartition};
+use raftsman_types::{TopicIdPartition, TopicPartition};
 use serde_json::Value;
 
 use super::Parts;
@@ -55,7 +55,7 @@ async fn offsets(
 ) -> Offsets {
     partitions.retain(|at| has_leader(image, at));
     let listed = client.list_offsets(partitions, wanted).await;
-    listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect_map()
+    listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect()
 }
 
 /// The partitions that one of the groups reads without a committed offset.

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use raftsman_client::link_status::{DescribedLink, Summary, is_general, known, notes, problems};
-use raftsman_types::StableSort;
 use serde_json::{Value, json};
 
 use super::response::{HandlerResult, Json};
@@ -19,7 +18,7 @@ pub(crate) async fn links(user: ConsoleUser) -> HandlerResult {
 
 fn describe(link: &DescribedLink) -> Value {
     let mut topics: Vec<_> = link.topics.iter().map(|topic| (topic, Summary::of_topic(link, topic))).collect();
-    topics.stable_sort_by_key(|(_, summary)| Reverse((summary.failed > 0, summary.is_unavailable)));
+    topics.sort_by_key(|(_, summary)| Reverse((summary.failed > 0, summary.is_unavailable)));
     let topics = topics.iter().take(TOPICS_PER_LINK);
     let mut view = status(&link.name, &link.state, &Summary::of_link(link));
     view["source"] = (*link.bootstrap_servers).into();

@@ -4,7 +4,7 @@ use axum::extract::State;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
 use raftsman_metadata::{ConfigResource, MetadataImage, Operation, RemoteLog, RemoteLogUse, Resource, TopicImage};
 use raftsman_settings::{ConfigKey, TopicConfig};
-use raftsman_types::{BrokerId, StableSort, TopicIdPartition, TopicPartition, is_internal_topic};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition, is_internal_topic};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -168,7 +168,7 @@ pub(super) fn describe_settings(
         })
     };
     let mut entries: Vec<&ConfigEntry> = entries.iter().collect();
-    entries.stable_sort_by(|a, b| a.name.cmp(&b.name));
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     json!({ "settings": entries.into_iter().map(describe).collect::<Vec<_>>() })
 }
 

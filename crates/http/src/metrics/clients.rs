@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use raftsman_broker::telemetry::{ClientMetrics, Point};
-use raftsman_types::CollectMap;
 
 use super::page::Page;
 
@@ -15,7 +14,7 @@ pub(super) fn write(page: &mut Page, clients: &ClientMetrics) {
     for (instance, reports) in clients.reports() {
         for Point { name, labels, value, is_counter } in reports.points.iter() {
             let mut labels: BTreeMap<String, String> =
-                labels.iter().map(|(label, value)| (word(label), value.clone())).collect_map();
+                labels.iter().map(|(label, value)| (word(label), value.clone())).collect();
             labels.insert("client_id".to_owned(), reports.client_id.to_string());
             labels.insert("client_instance_id".to_owned(), instance.to_string());
             let name = name.strip_prefix("org.apache.kafka.").unwrap_or(name);

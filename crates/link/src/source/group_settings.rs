@@ -8,7 +8,7 @@ use raftsman_metadata::{Link, NoteKind, Settings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use raftsman_protocol::messages::describe_links::LinkNote;
-use raftsman_types::{CollectMap, ErrorCode};
+use raftsman_types::ErrorCode;
 
 use super::Source;
 use super::survey::{DESCRIBE_CONFIGS_VERSION, RESOURCES_PER_REQUEST};
@@ -54,7 +54,7 @@ impl Source {
                     ConfigSource(it.config_source) == ConfigSource::GROUP && Link::follows_group_setting(&it.name)
                 });
                 let settings: Settings =
-                    own.filter_map(|it| Some(((&it.name).into(), it.value.as_ref()?.into()))).collect_map();
+                    own.filter_map(|it| Some(((&it.name).into(), it.value.as_ref()?.into()))).collect();
                 match ErrorCode::from_code(result.error_code) {
                     ErrorCode::None => groups.push((result.resource_name.detached(), settings)),
                     ErrorCode::GroupAuthorizationFailed => {

@@ -12,7 +12,7 @@ use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::messages::read_share_group_state::{
     PartitionData, PartitionResult, ReadShareGroupStateRequest, ReadStateData,
 };
-use raftsman_types::{ErrorCode, Offset, StableSort, TopicPartition};
+use raftsman_types::{ErrorCode, Offset, TopicPartition};
 use tokio::time::timeout;
 
 use super::{Source, SourceGroup, SourceOffset};
@@ -101,7 +101,7 @@ impl Source {
 }
 
 fn first_unfinished(mut state: PartitionResult) -> Offset {
-    state.state_batches.stable_sort_by_key(|batch| batch.first_offset);
+    state.state_batches.sort_by_key(|batch| batch.first_offset);
     let finished = state.state_batches.iter().filter(|batch| FINISHED_STATES.contains(&batch.delivery_state));
     finished.fold(
         state.start_offset,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{MutexGuard, PoisonError};
 
-use raftsman_types::{CollectMap, Offset, TopicPartition};
+use raftsman_types::{Offset, TopicPartition};
 
 use super::offset_file::{OffsetFile, Offsets};
 use super::{DirectoryError, LogDirectory};
@@ -44,7 +44,7 @@ impl LogDirectory {
         let mut is_written = [false; NAMES.len()];
         for (index, file) in self.offset_files()?.iter_mut().enumerate() {
             let offsets = entries.iter().filter_map(|(name, entry)| Some((name.clone(), entry.in_file(index)?)));
-            is_written[index] = file.replace(&*self.fs, &offsets.collect_map())?;
+            is_written[index] = file.replace(&*self.fs, &offsets.collect())?;
         }
         Ok(is_written[HIGH_WATERMARKS])
     }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use raftsman_types::{StableSort, WallTime};
+use raftsman_types::WallTime;
 
 use super::dont_cache::DontCache;
 use super::links::{Link, check_link};
@@ -135,7 +135,7 @@ impl FileSystem for RealFs {
             let length = if is_directory { 0 } else { metadata.len() };
             entries.push(DirectoryEntry { name, is_directory, length, link });
         }
-        entries.stable_sort();
+        entries.sort();
         Ok(entries)
     }
 

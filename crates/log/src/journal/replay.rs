@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use raftsman_types::{CollectMap, Offset, TopicIdPartition};
+use raftsman_types::{Offset, TopicIdPartition};
 
 use super::format::{
     BLOCK_BYTES, Entry, FILLER, count_ignored_frames, decode_file, has_lost_frames, is_torn, length_of,
@@ -214,12 +214,7 @@ impl JournalContent {
     /// Returns the byte ranges that the journal has of each of a partition's segments.
     pub(crate) fn ranges_of(&self, at: TopicIdPartition) -> BTreeMap<Offset, Vec<Range<u64>>> {
         let ranges = |runs: &[Run]| runs.iter().map(|run| run.position..run.end).collect();
-        self.segments
-            .get(&at)
-            .into_iter()
-            .flatten()
-            .map(|(base_offset, runs)| (*base_offset, ranges(runs)))
-            .collect_map()
+        self.segments.get(&at).into_iter().flatten().map(|(base_offset, runs)| (*base_offset, ranges(runs))).collect()
     }
 
     /// Writes a partition's entries into the segments in its directory. Returns the number of bytes written.

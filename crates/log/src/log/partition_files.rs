@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use raftsman_types::{CollectMap, Offset, TopicId};
+use raftsman_types::{Offset, TopicId};
 
 use super::Log;
 use super::start_marker::START_PREFIX;
@@ -147,7 +147,7 @@ pub(super) fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u
 /// Like [`segment_lengths`], from a listing of the directory.
 pub(crate) fn segments_among(entries: &[DirectoryEntry]) -> BTreeMap<Offset, u64> {
     let files = entries.iter().filter(|entry| !entry.is_directory);
-    files.filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect_map()
+    files.filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect()
 }
 
 /// Returns whether a file in a replica's directory has a name that Raftsman or Kafka uses. Cleanup checks this before

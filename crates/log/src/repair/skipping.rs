@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftsman_records::{BatchHeader, ControlRecordType, RecordBatch, end_transaction_marker};
-use raftsman_types::{CollectMap, Offset, ProducerEpoch, ProducerId, WallTime};
+use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::segment_repair::Content;
 use super::{CopiedRange, SegmentRepair};
@@ -80,7 +80,7 @@ impl SegmentRepair {
         }
         let aborts_of = |id| known.aborted.iter().filter(move |aborted| aborted.producer_id == id);
         let open_at_start = known.at_start.iter().filter(|producer| producer.transaction_start >= 0);
-        let mut open = open_at_start.map(|producer| (producer.id, producer.epoch)).collect_map();
+        let mut open: BTreeMap<_, _> = open_at_start.map(|producer| (producer.id, producer.epoch)).collect();
         let mut commits = Vec::<Commit>::new();
         for part in &self.parts {
             if matches!(part.content, Content::Missing) {

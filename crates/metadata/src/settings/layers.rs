@@ -4,7 +4,7 @@ use std::sync::Arc;
 use raftsman_settings::{
     CleanupPolicy, ConfigKey, InvalidConfig, SchemaValidation, Synonym, TopicConfig, retention, topic,
 };
-use raftsman_types::{BrokerId, StableSort};
+use raftsman_types::BrokerId;
 
 use super::RetentionConflict;
 use crate::features::RAFTSMAN_METADATA_VERSION;
@@ -137,7 +137,7 @@ impl MetadataImage {
         if key.name == topic::RETENTION_MS.name()
             && let Some(conflict) = RetentionConflict::among(&layers).filter(RetentionConflict::finer_applies)
         {
-            layers.stable_sort_by_key(|layer| *layer != conflict.finer);
+            layers.sort_by_key(|layer| *layer != conflict.finer);
         }
         layers
     }

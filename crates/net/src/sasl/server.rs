@@ -8,7 +8,7 @@ use raftsman_sasl::{
     AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, Rejection, ScramUsers, ServerAuthenticator,
     ServerStep, TokenRules, Trust, Verifier,
 };
-use raftsman_types::{CollectMap, ScramMechanism, UserGroups};
+use raftsman_types::{ScramMechanism, UserGroups};
 use tokio::sync::Semaphore;
 
 use super::audit::{Attempt, AuthenticationLog};
@@ -45,7 +45,7 @@ impl SaslSettings {
     pub fn plain(users: &[(&str, &str)]) -> SaslSettings {
         SaslSettings {
             mechanisms: vec![(Mechanism::Plain, None)],
-            users: users.iter().map(|(name, password)| ((*name).to_owned(), (*password).to_owned())).collect_map(),
+            users: users.iter().map(|(name, password)| ((*name).to_owned(), (*password).to_owned())).collect(),
             own: None,
             token_rules: None,
             token_keys: None,

@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 
 use raftsman_log::CompactionError;
-use raftsman_types::{StableSort, TopicIdPartition};
+use raftsman_types::TopicIdPartition;
 
 /// The order in which logs are compacted. The cleaner works in rounds. At the start of a round, it finds the logs that
 /// are due for compaction. Each of these logs is then compacted once.
@@ -20,7 +20,7 @@ impl CompactionQueue {
     /// failed come last.
     pub fn start_round(&mut self, mut due: Vec<(TopicIdPartition, f64)>) {
         let works = |at: &TopicIdPartition| !self.failed.contains(at);
-        due.stable_sort_by(|(a, a_ratio), (b, b_ratio)| works(a).cmp(&works(b)).then(a_ratio.total_cmp(b_ratio)));
+        due.sort_by(|(a, a_ratio), (b, b_ratio)| works(a).cmp(&works(b)).then(a_ratio.total_cmp(b_ratio)));
         self.round = due.into_iter().map(|(at, _)| at).collect();
     }
 

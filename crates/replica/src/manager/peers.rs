@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{BrokerCondition, features};
 use raftsman_replication::Reachability;
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use crate::ReplicaManager;
 use crate::subscriptions::fetch_state::LeaderAddress;
@@ -28,7 +28,8 @@ impl ReplicaManager {
                 *entry = reachability.max(*entry);
             }
         }
-        let peers = |wanted| worst.iter().filter(|(_, it)| **it == wanted).map(|(peer, _)| *peer).collect_map();
+        let peers =
+            |wanted| worst.iter().filter(|(_, it)| **it == wanted).map(|(peer, _)| *peer).collect::<BTreeMap<_, _>>();
         BrokerCondition {
             has_full_disk: self.inner.directories.iter().any(|it| it.is_full() && !it.is_offline()),
             reached: Some(peers(Reachability::Reached)),

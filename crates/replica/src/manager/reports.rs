@@ -1,7 +1,7 @@
 //! What the broker reports to the controller, so that a stale or incomplete replica is not elected.
 
 use raftsman_metadata::{Generations, LogReport, MetadataImage};
-use raftsman_types::{CollectMap, TopicIdPartition};
+use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
 
@@ -9,7 +9,7 @@ impl ReplicaManager {
     /// Returns the generation of each online log directory (see `disk::generation`). Never blocks on a disk.
     pub fn generations(&self) -> Generations {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
-        online.map(|directory| (directory.id, directory.generation.stored())).collect_map()
+        online.map(|directory| (directory.id, directory.generation.stored())).collect()
     }
 
     /// Raises each log directory's generation, a counter stored in the directory. Earlier backups or snapshots then

@@ -1,7 +1,7 @@
 //! Positions in the metadata's history, and suspensions of deletion.
 
 use raftsman_metadata::{Activation, MetadataPosition, MetadataRecord, Suspension, SuspensionCause, Suspensions};
-use raftsman_types::{BrokerId, CollectMap, WallTime};
+use raftsman_types::{BrokerId, WallTime};
 
 use crate::controller as pb;
 use crate::metadata::Activate;
@@ -47,5 +47,5 @@ pub fn suspensions_from_pb(suspensions: &[pb::Suspension]) -> Suspensions {
         let cause = if it.is_second_writer { SuspensionCause::SecondWriter } else { SuspensionCause::NewerLogs };
         (it.id, it.message.as_deref().map(|message| Suspension { cause, message: message.into() }))
     };
-    Suspensions(suspensions.iter().map(convert).collect_map())
+    Suspensions(suspensions.iter().map(convert).collect())
 }

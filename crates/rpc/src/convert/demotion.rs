@@ -1,7 +1,7 @@
 use raftsman_metadata::{
     BrokenLink, BrokerCondition, CoordinatorMemory, Demotion, DemotionCause, MetadataRecord, SlowResource, Slowness,
 };
-use raftsman_types::{BrokerEpoch, BrokerId, CollectMap};
+use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::ConvertError;
 use crate::metadata::record::Record as Kind;
@@ -74,8 +74,8 @@ impl TryFrom<&controller::BrokerCondition> for BrokerCondition {
         let peer = |peer: &pb::BrokerReference| (BrokerId(peer.broker), BrokerEpoch(peer.broker_epoch));
         Ok(BrokerCondition {
             has_full_disk: condition.has_full_disk,
-            reached: Some(condition.reached.iter().map(peer).collect_map()),
-            unreachable: condition.unreachable.iter().map(peer).collect_map(),
+            reached: Some(condition.reached.iter().map(peer).collect()),
+            unreachable: condition.unreachable.iter().map(peer).collect(),
             limits: condition.limits.unwrap_or_default().into(),
             unwatched: condition.unwatched.iter().copied().map(BrokerId).collect(),
             memory: condition.memory.as_ref().map(CoordinatorMemory::try_from).transpose()?.map(Into::into),

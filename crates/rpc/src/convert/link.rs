@@ -4,7 +4,7 @@ use raftsman_metadata::{
     CopyFailure, DeletedMirror, Link, LinkSettings, LinkState, MetadataRecord, Mirror, MirrorEnd, MirrorOffsets,
     MovedOffset, SourceProperties,
 };
-use raftsman_types::{CollectMap, Principal, TopicId, Uuid, WallTime};
+use raftsman_types::{Principal, TopicId, Uuid, WallTime};
 
 use super::{ConvertError, id_bytes, id_from_bytes, known, text, topic_id};
 use crate::metadata as pb;
@@ -57,7 +57,7 @@ pub(super) fn link_from_pb(record: &pb::SetLink) -> Result<MetadataRecord, Conve
         source_cluster_id: text(&link.source_cluster_id),
         owner: link.owner.map_or(Principal::Node, |user| Principal::User(user.into())),
         owner_address: link.owner_address.map(|address| address.parse()).transpose().map_err(malformed)?,
-        grown_topics: link.grown_topics.into_iter().map(|it| (it.name, it.missing_offsets)).collect_map(),
+        grown_topics: link.grown_topics.into_iter().map(|it| (it.name, it.missing_offsets)).collect(),
         moved_offsets: link.moved_offsets.into_iter().map(moved_offset_from_pb).collect::<Result<_, _>>()?,
         settings: LinkSettings {
             bootstrap_servers: link.bootstrap_servers,

@@ -1,7 +1,5 @@
 //! Writes a schema's text. A named type is defined where it is first used, unless it is imported.
 
-use raftsman_types::StableSort;
-
 use super::model::{Attributes, Field, Kind, Model, Name, Type, TypeId, primitive};
 use crate::format::MAX_SCHEMA_DEPTH;
 use crate::ordered::Json;
@@ -130,7 +128,7 @@ impl Printer<'_> {
         let first = members.0.len();
         members.0.extend(attributes.iter().map(|(key, value)| (key.clone(), self.value(value))));
         if self.style == Style::Normalized {
-            members.0[first..].stable_sort_by(|a, b| a.0.cmp(&b.0));
+            members.0[first..].sort_by(|a, b| a.0.cmp(&b.0));
         }
     }
 

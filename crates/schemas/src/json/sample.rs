@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_types::StableSort;
-
 use super::JsonSchema;
 use super::decimal::Decimal;
 use super::model::{ANY, Bound, Graph, Id, Node, ROOT, Types};
@@ -73,7 +71,7 @@ fn of_object(graph: &Graph, nodes: &[&Node], walk: &mut Walk) -> Option<Json> {
     let mut seen = BTreeSet::new();
     for node in nodes {
         let mut names = Vec::from_iter(node.properties.keys());
-        names.stable_sort_by_key(|name| node.properties[*name].position);
+        names.sort_by_key(|name| node.properties[*name].position);
         for name in names.into_iter().chain(&node.asserts.required).filter(|name| seen.insert(*name)) {
             let id = nodes.iter().find_map(|node| node.declared(name)).or(node.additional_properties);
             match value(graph, id.unwrap_or(ANY), walk) {

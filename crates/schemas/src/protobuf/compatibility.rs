@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
-use raftsman_types::CollectMap;
 
 use super::names::join;
 use super::types::{Field, Message, Types, scalar_name};
@@ -97,7 +96,7 @@ impl<'a> Comparison<'a> {
     /// A oneof may go as a whole, or change its name. The members of one that stays may move out
     /// of it, but must remain in the message.
     fn removed_from_oneofs(&mut self, name: &str, read: &Message, written: &Message) {
-        let by_name = read.oneofs.iter().zip(0..).collect_map();
+        let by_name: BTreeMap<_, _> = read.oneofs.iter().zip(0..).collect();
         let new_oneof = |old: &Field| read.field(old.number).and_then(|field| field.oneof);
         for (oneof, members) in oneofs(written) {
             let successor = by_name.get(oneof).copied().or_else(|| members.iter().find_map(|old| new_oneof(old)));

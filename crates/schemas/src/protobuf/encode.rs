@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{Duration, FieldMask, Timestamp};
-use raftsman_types::StableSort;
 
 use super::source::from_base64;
 use super::types::{DURATION_SECONDS, Field, JsonForm, Message, TIMESTAMP_SECONDS, Types, scalar_name, snake_case};
@@ -134,7 +133,7 @@ impl Encoder<'_> {
             let Json::Object(members) = json else { return Err(expected("an object", json)) };
             // Equal maps must give equal bytes, because the bytes of a key choose its partition.
             let mut members: Vec<_> = members.iter().collect();
-            members.stable_sort_by_key(|(key, _)| key);
+            members.sort_by_key(|(key, _)| key);
             for (key, json) in members {
                 check_depth(depth + 1)?;
                 let key = match key.parse::<bool>() {

@@ -10,7 +10,6 @@ use std::fmt::Debug;
 use prost::Message as _;
 use prost_reflect::prost_types::UninterpretedOption;
 use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, Value};
-use raftsman_types::StableSort;
 
 use super::names::Names;
 use super::scan;
@@ -58,7 +57,7 @@ impl Interpreter<'_> {
             let name = format!("({})", self.names.full(scope, extension.full_name()));
             settings.extend(self.values(&extension.kind(), value, 0).into_iter().map(|text| (name.clone(), text)));
         }
-        settings[standard..].stable_sort_by(|left, right| left.0.cmp(&right.0));
+        settings[standard..].sort_by(|left, right| left.0.cmp(&right.0));
         let mut encoded = message.encode_to_vec();
         for option in undeclared {
             settings.push((name_of(&option), value_of(&option)));
@@ -125,7 +124,7 @@ impl Interpreter<'_> {
         let elements = value.as_list().unwrap_or(std::slice::from_ref(value));
         let mut texts: Vec<_> = elements.iter().map(|element| self.value(kind, element, depth)).collect();
         if kind.as_message().is_some_and(|entry| self.map_entries.contains(entry.full_name())) {
-            texts.stable_sort();
+            texts.sort();
         }
         texts
     }

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, ServiceDescriptorProto};
-use raftsman_types::{CollectMap, StableSort};
 
 use super::link::Linked;
 use super::names::{join, split};
@@ -61,7 +60,8 @@ struct Scope<'a> {
 
 impl<'a> Scope<'a> {
     fn new(name: String, messages: List<'a, DescriptorProto>) -> Self {
-        let by_name = messages.iter().enumerate().map(|(index, &(_, message))| (message.name(), index)).collect_map();
+        let by_name: BTreeMap<_, _> =
+            messages.iter().enumerate().map(|(index, &(_, message))| (message.name(), index)).collect();
         Scope { name, messages, by_name }
     }
 }
@@ -117,7 +117,7 @@ impl Printer<'_> {
             _ => "",
         };
         let mut imports: Vec<_> = (0..).zip(&file.dependency).map(|(index, name)| (modifier(index), name)).collect();
-        imports.stable_sort_by_key(|&(modifier, name)| (modifier, self.is_normalized.then_some(name)));
+        imports.sort_by_key(|&(modifier, name)| (modifier, self.is_normalized.then_some(name)));
         for (modifier, name) in imports {
             self.line(&format!("import {modifier}{};", quoted(name.as_bytes())));
         }
@@ -129,7 +129,7 @@ impl Printer<'_> {
         settings.retain(|(name, _)| self.has_extensions || !name.starts_with('(') || name.starts_with("(confluent."));
         settings.extend(more);
         if self.is_normalized {
-            settings.stable_sort_by(|left, right| left.0.trim_start_matches('(').cmp(right.0.trim_start_matches('(')));
+            settings.sort_by(|left, right| left.0.trim_start_matches('(').cmp(right.0.trim_start_matches('(')));
         }
         settings.into_iter().map(|(name, value)| format!("{name} = {value}")).collect()
     }
@@ -180,8 +180,8 @@ impl Printer<'_> {
         let mut extension_ranges = children(path, tag::EXTENSION_RANGE, &proto.extension_range);
         extension_ranges.retain(|_| self.has_extensions);
         if self.is_normalized {
-            fields.stable_sort_by_key(|(_, field)| field.number());
-            extension_ranges.stable_sort_by_key(|(_, range)| range.start());
+            fields.sort_by_key(|(_, field)| field.number());
+            extension_ranges.sort_by_key(|(_, range)| range.start());
         }
         let oneofs = children(path, tag::ONEOF, &proto.oneof_decl);
         let mut oneofs: Vec<_> = oneofs.into_iter().map(|(path, oneof)| (path, oneof, Vec::new())).collect();
@@ -195,7 +195,7 @@ impl Printer<'_> {
         }
         oneofs.retain(|(_, _, members)| !members.is_empty());
         if self.is_normalized {
-            oneofs.stable_sort_by_key(|(_, _, members)| members[0].1.number());
+            oneofs.sort_by_key(|(_, _, members)| members[0].1.number());
         }
         let max = MAX_FIELD_NUMBER as i32;
         self.block(head, |printer| {
@@ -267,7 +267,7 @@ impl Printer<'_> {
     fn extends(&mut self, scope: &Scope<'_>, mut fields: List<'_, FieldDescriptorProto>) {
         fields.retain(|_| self.has_extensions);
         if self.is_normalized {
-            fields.stable_sort_by_key(|&(_, field)| (field.extendee(), field.number()));
+            fields.sort_by_key(|&(_, field)| (field.extendee(), field.number()));
         }
         for block in fields.chunk_by(|left, right| left.1.extendee == right.1.extendee) {
             let head = format!("extend {}", self.type_name(&scope.name, block[0].1.extendee()));
@@ -279,7 +279,7 @@ impl Printer<'_> {
         let mut constants = children(path, tag::MEMBER, &proto.value);
         // The first constant is the default, so it stays first.
         if let Some((_, rest)) = constants.split_first_mut().filter(|_| self.is_normalized) {
-            rest.stable_sort_by_key(|(_, constant)| constant.number());
+            rest.sort_by_key(|(_, constant)| constant.number());
         }
         self.block(&format!("enum {}", proto.name()), |printer| {
             let reserved = proto.reserved_range.iter().map(|range| (range.start(), range.end())).collect();

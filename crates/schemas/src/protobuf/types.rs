@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto};
 use prost_reflect::{EnumDescriptor, FileDescriptor, MessageDescriptor, Syntax};
-use raftsman_types::CollectMap;
 
 use super::names::{join, within};
 use super::wire::Wire;
@@ -90,8 +89,7 @@ impl Types {
         let pool = own.parent_pool();
         let messages = pool.all_messages().enumerate().map(|(index, message)| (message.full_name().to_owned(), index));
         let enums = pool.all_enums().enumerate().map(|(index, constants)| (constants.full_name().to_owned(), index));
-        let builder =
-            Builder { own, inline, google_files, messages: messages.collect_map(), enums: enums.collect_map() };
+        let builder = Builder { own, inline, google_files, messages: messages.collect(), enums: enums.collect() };
         Ok(Types {
             package: own.package_name().to_owned(),
             messages: pool.all_messages().map(|message| builder.message(&message)).collect::<Result<_, _>>()?,
@@ -186,8 +184,8 @@ impl Enum {
         let constants = &descriptor.enum_descriptor_proto().value;
         Enum {
             full_name: descriptor.full_name().to_owned(),
-            names: constants.iter().rev().map(|constant| (constant.number(), constant.name().to_owned())).collect_map(),
-            numbers: constants.iter().map(|constant| (constant.name().to_owned(), constant.number())).collect_map(),
+            names: constants.iter().rev().map(|constant| (constant.number(), constant.name().to_owned())).collect(),
+            numbers: constants.iter().map(|constant| (constant.name().to_owned(), constant.number())).collect(),
         }
     }
 }
@@ -254,7 +252,7 @@ impl Builder<'_> {
             json,
             is_own: file == *self.own && !self.inline.contains_key(full_name),
             by_number,
-            by_name: names.chain(json_names).collect_map(),
+            by_name: names.chain(json_names).collect(),
             nested: self.nested(full_name, &proto.nested_type),
             fields,
         })

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use raftsman_types::CollectMap;
 
 use super::decimal::Decimal;
 use super::logical::{Logical, integer};
@@ -77,9 +76,9 @@ impl<'a> Shape<'a> {
         let inner = |name| schema.get(name).map_or(Self::Other, Self::of);
         match (Logical::of_connect(text("name"), schema.get("parameters")), text("type"), schema.get("fields")) {
             (Some(logical), ..) => Self::Logical(logical),
-            (_, "struct", Some(Json::Array(fields))) => Self::Struct(
-                fields.iter().filter_map(|it| Some((it.get("field")?.as_str()?, Self::of(it)))).collect_map(),
-            ),
+            (_, "struct", Some(Json::Array(fields))) => {
+                Self::Struct(fields.iter().filter_map(|it| Some((it.get("field")?.as_str()?, Self::of(it)))).collect())
+            }
             (_, "array", _) => Self::Array(Box::new(inner("items"))),
             (_, "map", _) => Self::Map(Box::new([inner("keys"), inner("values")])),
             _ => Self::Other,

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use md5::{Digest, Md5};
-use raftsman_types::StableSort;
 use serde_json::Value;
 
 use super::Object;
@@ -147,7 +146,7 @@ fn drop_empty_fields(value: &mut Value) {
 
 fn sort_set(set: Option<&mut Value>) {
     if let Some(Value::Array(items)) = set {
-        items.stable_sort_by(|a, b| a.as_str().cmp(&b.as_str()));
+        items.sort_by(|a, b| a.as_str().cmp(&b.as_str()));
         items.dedup();
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftsman_tiering::SnapshotName;
-use raftsman_types::{CollectMap, WallTime};
+use raftsman_types::WallTime;
 
 /// The metadata is checked at these fractions of the interval, given as divisors. Leaders start copying at each
 /// multiple of the interval, and the metadata does not show when all of them have finished.
@@ -46,7 +46,7 @@ impl SnapshotAges {
                 total_ms
             }
         };
-        self.ages_ms = Some(names.iter().rev().map(|name| (*name, age(name))).collect_map());
+        self.ages_ms = Some(names.iter().rev().map(|name| (*name, age(name))).collect());
     }
 
     pub fn youngest_ms(&self) -> Option<i64> {

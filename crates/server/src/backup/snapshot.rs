@@ -1,6 +1,7 @@
 //! The snapshot format: a four-byte magic number, a CRC-32C of the rest, and a `Batch` of `proto/metadata.proto`.
 //! [`SnapshotName`] provides the object key.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,7 +12,7 @@ use raftsman_records::crc32c;
 use raftsman_rpc::metadata::Batch;
 use raftsman_settings::{ConfigKey, TopicConfig};
 use raftsman_tiering::{Bucket, BucketError, SnapshotName};
-use raftsman_types::{BrokerId, CollectMap, ScramCredential};
+use raftsman_types::{BrokerId, ScramCredential};
 
 const FORMAT: [u8; 4] = *b"RSB1";
 
@@ -89,7 +90,8 @@ fn decode(bytes: &Bytes) -> Result<Snapshot, String> {
     let MetadataEntry { base_version, records } = entry.map_err(|error| error.to_string())?;
     let mut image = MetadataImage::from_snapshot(base_version, records);
     let defaults = image.configs.remove(&file_resource()).unwrap_or_default();
-    let topic_defaults = defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
+    let topic_defaults: BTreeMap<_, _> =
+        defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
     Ok(Snapshot { image, topic_defaults })
 }
 

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_takeover::kraft::{KafkaMetadata, LogReader, Position, ReadError, SegmentEnd};
-use raftsman_types::StableSort;
 
 use super::TakeoverError;
 
@@ -34,8 +33,8 @@ impl Files {
                 files.segments.push((base_offset, path));
             }
         }
-        files.snapshots.stable_sort();
-        files.segments.stable_sort();
+        files.snapshots.sort();
+        files.segments.sort();
         Ok(files)
     }
 }

@@ -3,7 +3,7 @@
 use raftsman_rpc::{ConvertError, id_bytes, id_from_bytes, raft, takeover as pb};
 use raftsman_takeover::agreement::{Direction, FirstMember, ReplicaEpoch, Report, Stage};
 use raftsman_takeover::kraft::Position;
-use raftsman_types::{BrokerId, CollectMap, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
 
 /// The size limit of the response to a report, which may contain all metadata.
 pub(super) const MAX_VERDICT_BYTES: usize = 1 << 30;
@@ -70,7 +70,7 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
         member: message.member.map(member).transpose()?,
         has_authorizer: message.has_authorizer,
         min_insync_replicas: message.min_insync_replicas,
-        retention_settings: message.retention_settings.into_iter().collect_map(),
+        retention_settings: message.retention_settings.into_iter().collect(),
         newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
     })
 }

@@ -3,7 +3,6 @@ use std::collections::BTreeMap;
 use raftsman_broker::config::{MemoryBudgets, NetworkConfig};
 use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
-use raftsman_types::CollectMap;
 
 use super::share_groups::{min_insync_replicas, replication_factor};
 use crate::memory::{budgets, memory_limit};
@@ -62,7 +61,7 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         ]
     });
     let memory = memory.map(|(name, value)| (name, value.to_string()));
-    always.into_iter().chain(share_topic).chain(fetchers).chain(writers).chain(memory).chain(derived).collect_map()
+    always.into_iter().chain(share_topic).chain(fetchers).chain(writers).chain(memory).chain(derived).collect()
 }
 
 fn list(entries: impl Iterator<Item = String>) -> String {

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_metadata::{ConfigResourceType, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::cluster_metadata_records::*;
-use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, StableSort, TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 use super::{KafkaRecord, Position};
 
@@ -94,7 +94,7 @@ impl KafkaMetadata {
             }
             KafkaRecord::ClientQuota(ClientQuotaRecord { entity, key, value, remove }) => {
                 let mut parts: QuotaParts = entity.into_iter().map(|it| (it.entity_type, it.entity_name)).collect();
-                parts.stable_sort();
+                parts.sort();
                 set(&mut self.quotas, (parts, key), (!remove).then_some(value));
             }
             KafkaRecord::Acl(record) => set(&mut self.acls, record.id, Some(record)),

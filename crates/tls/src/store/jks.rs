@@ -1,7 +1,6 @@
 //! Java's own format: a header, entries of keys and of trusted certificates, and a SHA-1 digest of
 //! the password and all of that. Only keys are encrypted, so a truststore needs no password.
 
-use raftsman_types::StableSort;
 use ring::digest::{Context, Digest, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -26,7 +25,7 @@ pub(super) fn trusted(bytes: &[u8], password: Password<'_>) -> Result<Vec<Certif
 /// The keys in the order of their aliases.
 pub(super) fn keys(bytes: &[u8], store: Password<'_>, key: Password<'_>) -> Result<Vec<KeyEntry>, TlsError> {
     let mut entries = open(bytes, store)?;
-    entries.stable_sort_by_key(|entry| entry.alias);
+    entries.sort_by_key(|entry| entry.alias);
     let mut keys = Vec::new();
     for entry in entries {
         let Some(encrypted) = entry.encrypted_key else { continue };

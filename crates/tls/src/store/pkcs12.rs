@@ -2,7 +2,6 @@
 
 use p12_keystore::error::Error;
 use p12_keystore::{CertificateBag, Pkcs12Archive, PrivateKeyBag};
-use raftsman_types::StableSort;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::der::{EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, wrap};
@@ -24,10 +23,10 @@ pub(super) fn trusted(bytes: &[u8], password: Password<'_>) -> Result<Vec<Certif
 /// The keys in the order of their aliases.
 pub(super) fn keys(bytes: &[u8], password: Password<'_>) -> Result<Vec<KeyEntry>, TlsError> {
     let mut archive = open(bytes, password)?;
-    archive.keys.stable_sort_by(|a, b| a.friendly_name.cmp(&b.friendly_name));
+    archive.keys.sort_by(|a, b| a.friendly_name.cmp(&b.friendly_name));
     let entry = |key: &PrivateKeyBag| {
         let mut bags: Vec<&CertificateBag> = archive.certs.iter().collect();
-        bags.stable_sort_by_key(|bag| bag.local_key_id.as_ref() != key.local_key_id.as_ref().map(|id| &id.0));
+        bags.sort_by_key(|bag| bag.local_key_id.as_ref() != key.local_key_id.as_ref().map(|id| &id.0));
         KeyEntry { key: private_key(key), certificates: bags.into_iter().map(certificate).collect() }
     };
     Ok(archive.keys.iter().map(entry).collect())

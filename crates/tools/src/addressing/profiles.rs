@@ -8,7 +8,6 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_config::read_text;
-use raftsman_types::{CollectMap, StableSort};
 use serde_json::json;
 
 use super::{DEFAULT_SERVER, PROFILE_VARIABLE, SERVERS, Variables};
@@ -204,7 +203,7 @@ impl Profiles {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             entries => entries.map_err(Failure::system(format!("cannot read {}", directory.display())))?,
         };
-        entries.stable_sort_by_key(fs::DirEntry::file_name);
+        entries.sort_by_key(fs::DirEntry::file_name);
         let selected = self.selected()?;
         let mut rows = Vec::new();
         for entry in entries {
@@ -226,7 +225,7 @@ impl Profiles {
         let path = self.existing(name)?;
         let present = read_values(Some(&path), &[])?;
         let changed = properties.iter().filter(|(key, value)| present.get(*key).is_none_or(|old| old != value));
-        let changed = changed.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect_map();
+        let changed: BTreeMap<_, _> = changed.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         if changed.is_empty() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use raftsman_client::{Client, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use super::entity::{Entity, EntityType};
 use super::scram;
@@ -72,7 +72,7 @@ async fn settings(
         ResourceKind::BrokerLogger => None,
     };
     entries.retain(|entry| all || own.is_none_or(|own| entry.source == own));
-    entries.stable_sort_by(|one, other| one.name.cmp(&other.name));
+    entries.sort_by(|one, other| one.name.cmp(&other.name));
     let whose = if all { "All" } else { "Dynamic" };
     match resource.name.as_str() {
         "" => say!("Default configs for {} in the cluster are:", entity_type.name()),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftsman_client::{Client, ClientError};
 use raftsman_net::runtime::boxed;
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use tokio::sync::watch;
 
 use crate::kafka::{TopicFilter, chosen};
@@ -30,7 +30,7 @@ impl Subscription {
             Subscription::Matching { filter, exclude_internal } => {
                 let all = client.describe_topics(None).await?;
                 let names = chosen(all.topics.keys().map(|name| &**name), Some(filter), *exclude_internal);
-                Ok(names.into_iter().map(|name| (Arc::from(name), all.partition_count(name))).collect_map())
+                Ok(names.into_iter().map(|name| (Arc::from(name), all.partition_count(name))).collect())
             }
         }
     }

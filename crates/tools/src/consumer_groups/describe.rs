@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{Client, CommittedOffset, ConsumerGroupDescription, GroupDescription, GroupMember, OffsetAt};
-use raftsman_types::{StableSort, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::arguments::ConsumerGroupsArguments;
 use super::list::{consumer_groups, find_group};
@@ -50,7 +50,7 @@ pub async fn describe(client: &Client, arguments: &ConsumerGroupsArguments) -> R
 async fn offsets(client: &Client, group: &GroupDescription, is_verbose: bool) -> Result<Option<Table>, Failure> {
     let committed = client.committed_offsets(&group.group_id).await?;
     let mut members: Vec<&GroupMember> = group.members.iter().filter(|member| !member.assignment.is_empty()).collect();
-    members.stable_sort_by_key(|member| std::cmp::Reverse(member.assignment.len()));
+    members.sort_by_key(|member| std::cmp::Reverse(member.assignment.len()));
     let mut rows: Vec<(&TopicPartition, Option<&GroupMember>)> = Vec::new();
     for member in members {
         let assigned: BTreeSet<&TopicPartition> = member.assignment.iter().collect();

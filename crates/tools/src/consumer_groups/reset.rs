@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use raftsman_client::{Client, ResetTo};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use super::arguments::ConsumerGroupsArguments;
 use super::list::{consumer_groups, find_group};
@@ -117,7 +117,7 @@ pub async fn new_offsets(
         Target::Shift(_) | Target::Current => client.committed_offsets(group).await?,
         _ => BTreeMap::new(),
     };
-    let committed = committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect_map();
+    let committed: BTreeMap<_, _> = committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
     moved_offsets(client, group, partitions, target, &committed).await
 }
 

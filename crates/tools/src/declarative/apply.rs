@@ -10,7 +10,7 @@ use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use raftsman_client::Client;
-use raftsman_types::{StableSort, listed};
+use raftsman_types::listed;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::execute::{Batch, batches};
@@ -106,7 +106,7 @@ impl Arguments {
     fn missing_flags(&self, plan: &Plan) -> Vec<&'static str> {
         let needed = plan.changes.iter().filter_map(|change| Some(change.risk?.flag)).chain(plan.lockout);
         let mut flags = Vec::from_iter(needed.filter(|flag| !self.allows(*flag)));
-        flags.stable_sort();
+        flags.sort();
         flags.dedup();
         flags.into_iter().map(Flag::name).collect()
     }

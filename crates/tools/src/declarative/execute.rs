@@ -7,7 +7,7 @@ use raftsman_client::{
 use raftsman_metadata::{Acl, Operation, Permission, ResourceType};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_cluster::DescribeClusterRequest;
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use super::plan::{Action, Change};
 use super::read::is_denied;
@@ -127,7 +127,7 @@ fn acl_batches<'a>(changes: &'a [Change], action: &Action) -> Vec<Batch<'a>> {
         _ => None,
     }));
     let creates = *action == Action::CreateAcl;
-    acls.stable_sort_by_key(|(acl, _)| {
+    acls.sort_by_key(|(acl, _)| {
         let is_later = (acl.permission == Permission::Allow) == creates;
         (acl.resource_type == ResourceType::Cluster, is_later)
     });

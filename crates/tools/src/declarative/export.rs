@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
 use raftsman_client::Client;
-use raftsman_types::{CollectMap, listed};
+use raftsman_types::listed;
 
 use super::filter::Filter;
 use super::read::{Reader, choose_broker};
@@ -152,9 +152,9 @@ pub(super) fn to_spec(state: &State) -> Spec {
     };
     let groups = state.groups.iter().filter(|(_, config)| !config.overrides.is_empty());
     Spec {
-        topics: Some(state.topics.iter().map(|(name, present)| (name.clone(), topic(present))).collect_map()),
-        groups: Some(groups.map(|(name, config)| (name.clone(), config.overrides.clone())).collect_map()),
+        topics: Some(state.topics.iter().map(|(name, present)| (name.clone(), topic(present))).collect()),
+        groups: Some(groups.map(|(name, config)| (name.clone(), config.overrides.clone())).collect()),
         acls: state.acls.clone(),
-        quotas: Some(state.quotas.iter().map(|(key, config)| (key.clone(), config.overrides.clone())).collect_map()),
+        quotas: Some(state.quotas.iter().map(|(key, config)| (key.clone(), config.overrides.clone())).collect()),
     }
 }

@@ -10,7 +10,7 @@ use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, Reso
 use raftsman_protocol::EncodeError;
 use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
+use raftsman_types::{ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
 use super::risk;
@@ -347,7 +347,7 @@ impl<'a> Reader<'a> {
         };
         for (spelling, rates) in quotas.into_iter().filter(|(_, rates)| !rates.is_empty()) {
             let entity = normalize_entity(spelling.clone());
-            let overrides = rates.into_iter().map(|(name, rate)| (name, rate.to_string())).collect_map();
+            let overrides: BTreeMap<_, _> = rates.into_iter().map(|(name, rate)| (name, rate.to_string())).collect();
             self.state.quotas.insert(entity.clone(), Config { overrides, ..Config::default() });
             self.state.quota_spellings.insert(entity, spelling);
         }

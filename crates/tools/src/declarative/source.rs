@@ -6,7 +6,7 @@ use std::io::{self, Read, stdin};
 use std::path::{Path, PathBuf};
 
 use raftsman_settings::syntax::encoding::decode;
-use raftsman_types::{StableSort, listed};
+use raftsman_types::listed;
 
 use super::parse::parse;
 use super::spec::{Lines, Problem, Spec, Subject};
@@ -129,7 +129,7 @@ fn files_below(directory: &Path, visited: &mut BTreeSet<PathBuf>) -> Result<Vec<
     let entries = fs::read_dir(directory).and_then(|entries| entries.collect::<io::Result<Vec<_>>>());
     let mut names = Vec::from_iter(entries.map_err(unreadable())?.iter().map(fs::DirEntry::file_name));
     names.retain(|name| !name.as_encoded_bytes().starts_with(b"."));
-    names.stable_sort();
+    names.sort();
     for path in names.iter().map(|name| directory.join(name)) {
         // A dangling link may stand for a team's directory, whose entries `--prune` would then remove.
         if path.metadata().map_err(Failure::system(format!("cannot read {}", path.display())))?.is_dir() {
@@ -160,7 +160,7 @@ fn reject(errors: Vec<Located>) -> Result<(), Failure> {
 
 /// Formats errors as `FILE:LINE: MESSAGE`.
 fn format_errors(mut errors: Vec<Located>) -> String {
-    errors.stable_sort();
+    errors.sort();
     errors.dedup();
     let shown = errors.iter().take(MAX_SHOWN_ERRORS).map(|(place, message)| match place {
         Some((file, line)) => printable(&format!("{file}:{line}: {message}")),

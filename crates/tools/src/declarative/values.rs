@@ -7,7 +7,6 @@ use raftsman_metadata::QuotaKind;
 use raftsman_schemas::readable::age_ms;
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{ConfigKey, ConfigKind, GroupSettings, TopicConfig, group, retention, topic};
-use raftsman_types::StableSort;
 
 use crate::units;
 
@@ -112,7 +111,7 @@ fn may_group_thousands(value: &str) -> bool {
 }
 
 fn sorted(mut elements: Vec<String>) -> String {
-    elements.stable_sort();
+    elements.sort();
     elements.dedup();
     elements.join(",")
 }

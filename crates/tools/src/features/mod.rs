@@ -7,7 +7,6 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_client::{Client, FeatureUpdate, FeatureUpgrade, FeaturesDescription};
-use raftsman_types::StableSort;
 
 pub use levels::{print_dependencies, print_mapping};
 
@@ -142,7 +141,7 @@ async fn update(
 ) -> Result<ExitCode, Failure> {
     let result = client.update_features(updates, dry_run).await;
     let mut updates: Vec<&FeatureUpdate> = updates.iter().collect();
-    updates.stable_sort_by(|one, other| one.name.cmp(&other.name));
+    updates.sort_by(|one, other| one.name.cmp(&other.name));
     for update in &updates {
         let level = if verb == "disable" { String::new() } else { format!(" to {}", update.level) };
         let name = &update.name;

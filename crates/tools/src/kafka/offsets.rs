@@ -1,7 +1,7 @@
 //! Target offsets for a group reset, clamped to the range of the log.
 
 use raftsman_client::{Adjustment, Client, OffsetAt, OffsetPlan, Offsets};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -37,5 +37,5 @@ pub fn with_warnings(plan: OffsetPlan) -> Offsets {
             "WARN New offset ({wanted}) is {side} offset for topic partition {at}. Value will be set to {offset}"
         );
     }
-    plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map()
+    plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect()
 }

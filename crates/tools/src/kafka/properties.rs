@@ -10,7 +10,6 @@ use std::time::Duration;
 use raftsman_client::Redaction;
 use raftsman_config::{read_text, resolve_placeholders};
 use raftsman_settings::syntax::{properties, similar};
-use raftsman_types::CollectMap;
 
 use crate::failure::Failure;
 use crate::output::{complain, count};
@@ -180,7 +179,7 @@ impl Properties {
     /// The properties that the tool has asked for.
     pub fn used(&self) -> BTreeMap<String, String> {
         let used = self.values.iter().filter(|(key, _)| self.asked.borrow().contains(*key));
-        used.map(|(key, value)| (key.clone(), value.trim().to_owned())).collect_map()
+        used.map(|(key, value)| (key.clone(), value.trim().to_owned())).collect()
     }
 
     /// The keys that the tool has not asked for, each with a similar one that it knows.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::Client;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition, plural};
+use raftsman_types::{ErrorCode, TopicPartition, plural};
 
 use super::plan::Directories;
 use crate::failure::Failure;
@@ -117,7 +117,7 @@ pub async fn cancel(client: &Client, directories: &Directories) -> Result<(), Fa
         }
     }
     let moving = found.into_iter().filter(|(_, place)| place.future.is_some());
-    let back: Directories = moving.filter_map(|(replica, place)| Some((replica, place.current?))).collect_map();
+    let back: Directories = moving.filter_map(|(replica, place)| Some((replica, place.current?))).collect();
     if back.is_empty() {
         say!("None of the specified partition moves are active.");
         return Ok(());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use raftsman_client::Metadata;
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use serde_json::Value;
 
 use crate::failure::Failure;
@@ -22,7 +22,7 @@ pub fn current(metadata: &Metadata) -> Plan {
     let partitions = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |partition| (name, partition)));
     partitions
         .map(|(topic, p)| (TopicPartition { topic: topic.clone(), partition: p.index }, p.replicas.clone()))
-        .collect_map()
+        .collect()
 }
 
 /// Reads a plan.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use raftsman_client::Client;
-use raftsman_types::CollectMap;
 
 use super::arguments::ShareGroupsArguments;
 use crate::consumer_groups::{Target, csv, moved_offsets, table, with_plan};
@@ -49,7 +48,7 @@ async fn new_offsets(
         true => current.keys().cloned().collect(),
         false => partitions_of(client, &arguments.topic).await?,
     };
-    let current = current.into_iter().filter_map(|(at, offset)| Some((at, offset.start?))).collect_map();
+    let current: BTreeMap<_, _> = current.into_iter().filter_map(|(at, offset)| Some((at, offset.start?))).collect();
     let offsets = moved_offsets(client, group, partitions, target, &current).await?;
     if arguments.groups.reset.execute && !offsets.is_empty() {
         client.alter_share_offsets(group, &offsets).await?;

@@ -9,7 +9,7 @@ use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::group_lag::{ConsumerLag, GroupLags, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls};
 use raftsman_client::{Client, GroupListing, GroupMember, WaitingRecords};
 use raftsman_settings::topic;
-use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicPartition, WallTime, listed, span};
+use raftsman_types::{ErrorCode, TopicPartition, WallTime, listed, span};
 use serde_json::{Value, json};
 
 use super::LogRanges;
@@ -70,7 +70,7 @@ impl Survey {
         let topics = BTreeSet::from_iter(self.lags.ends.keys().map(|at| &*at.topic));
         let delays = client.topic_config(&Vec::from_iter(topics), topic::DELIVERY_DELAY_MS.name()).await?;
         let delays = delays.iter().filter_map(|(topic, ms)| Some((topic.as_str().into(), ms.parse::<i64>().ok()?)));
-        self.lags.delays_ms = delays.filter(|(_, ms)| *ms > 0).collect_map();
+        self.lags.delays_ms = delays.filter(|(_, ms)| *ms > 0).collect();
         let mut stalls = Stalls::default();
         stalls.observe(0, &self.groups, &self.lags);
         if stalls.groups_with_backlog().is_empty() {
@@ -155,7 +155,7 @@ fn describe_stall(stall: &Stall) -> String {
 async fn scan(client: &Client, lags: &mut GroupLags) -> BTreeMap<TopicPartition, String> {
     let deadline = Instant::now() + SCAN_TIMEOUT;
     let mut behind = Vec::from_iter(lags.unread.iter_mut().filter(|(_, lag)| lag.has_records()));
-    behind.stable_sort_by_key(|(_, lag)| lag.records);
+    behind.sort_by_key(|(_, lag)| lag.records);
     let ends = &lags.ends;
     let scans = behind.into_iter().map(async |((at, _), lag)| {
         let end = *ends.get(at)?;
@@ -174,13 +174,13 @@ async fn scan(client: &Client, lags: &mut GroupLags) -> BTreeMap<TopicPartition,
         Some((at.clone(), why))
     });
     let failures: Vec<_> = futures::stream::iter(scans).buffer_unordered(MAX_CONCURRENT_SCANS).collect().await;
-    failures.into_iter().flatten().collect_map()
+    failures.into_iter().flatten().collect()
 }
 
 pub(super) async fn list(client: &Client, check: StallCheck, format: Format) -> Result<(), Failure> {
     let listings = client.list_groups(&[], &[]).await?;
     let survey = Survey::with_check(client, any_group::ask_all(client, &listings).await, check).await?;
-    let groups = survey.groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
+    let groups: BTreeMap<_, _> = survey.groups.iter().map(|group| (&group.described.group_id, group)).collect();
     let row = |it: &GroupListing| {
         let group = groups.get(&it.group_id);
         let row = json!({

@@ -10,7 +10,6 @@ use std::ops::Range;
 use raftsman_records::crc32;
 use raftsman_schemas::MAX_PAYLOAD_DEPTH;
 use raftsman_schemas::readable::fields::{items, members};
-use raftsman_types::StableSort;
 use serde_json::Value;
 
 use super::json_numbers::{canonical, is_same, spell};
@@ -127,7 +126,7 @@ fn sorted_order(json: &str, next: &mut usize, depth: usize) -> Option<Vec<usize>
             *next += 1;
             named.push((name, index, sorted_order(value, next, depth + 1)?));
         }
-        named.stable_sort_by(|a, b| a.0.cmp(&b.0));
+        named.sort_by(|a, b| a.0.cmp(&b.0));
         if named.windows(2).any(|pair| pair[0].0 == pair[1].0) {
             return None;
         }

@@ -3,7 +3,7 @@
 use clap::Args;
 use raftsman_client::any_group::Kind;
 use raftsman_client::{Client, Offsets, ResetTo};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use serde_json::json;
 
 use super::find_partitions;
@@ -38,7 +38,7 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
     let name = &arguments.group;
     let group = find(client, name).await?;
     let committed = group.iter().flat_map(|group| &group.committed);
-    let current: Offsets = committed.map(|(at, committed)| (at.clone(), committed.offset)).collect_map();
+    let current: Offsets = committed.map(|(at, committed)| (at.clone(), committed.offset)).collect();
     let partitions = partitions_to_reset(client, arguments, &current).await?;
     if partitions.is_empty() {
         let why = if group.is_some() { "has no offsets to move" } else { "does not exist" };
@@ -67,7 +67,7 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
         return Ok(());
     }
     confirm(arguments.yes, &format!("Reset group {name} on {servers}"))?;
-    let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map();
+    let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect();
     group.map_or(Kind::Consumer, |group| group.kind).alter_offsets(client, name, &offsets).await?;
     raftsman_queues::reset_journal(client, name, &offsets).await?;
     complain!("Reset {} of group {name}.", count(offsets.len(), "offset"));

@@ -2,7 +2,7 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use raftsman_client::{Client, ConfigChange, ConfigResource, ConfigSource, NewTopic, ResourceKind, TopicMetadata};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
 use super::{LogRanges, find_topic};
@@ -142,7 +142,7 @@ async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(
             name: name.clone(),
             partitions: arguments.partitions,
             replication_factor: arguments.replication_factor,
-            configs: arguments.config.iter().cloned().collect_map(),
+            configs: arguments.config.iter().cloned().collect(),
             ..NewTopic::default()
         };
         let result = match client.create_topic(&topic, false).await {

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use raftsman_client::{Client, ConfigChange, ConfigResource, Metadata, NewTopic, ResourceKind};
-use raftsman_types::{CollectMap, ErrorCode};
+use raftsman_types::ErrorCode;
 
 use super::arguments::{Action, TopicsArguments};
 use super::describe::Described;
@@ -70,7 +70,7 @@ async fn create(client: &Client, arguments: &TopicsArguments) -> Result<(), Fail
         partitions: arguments.partitions,
         replication_factor: arguments.replication_factor,
         assignments: arguments.assignments()?,
-        configs: arguments.config.iter().cloned().collect_map(),
+        configs: arguments.config.iter().cloned().collect(),
     };
     match client.create_topic(&topic, false).await {
         Ok(()) => {

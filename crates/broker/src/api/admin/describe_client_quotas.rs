@@ -7,7 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_client_quotas::{
     ComponentData, DescribeClientQuotasRequest, DescribeClientQuotasResponse, EntityData, EntryData, ValueData,
 };
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::Outcome;
 use crate::api::authorize::{CLUSTER_REJECTION, rejectable};
@@ -51,7 +51,7 @@ fn matching(image: &MetadataImage, filter: &DescribeClientQuotasRequest) -> Vec<
         found.entry(entity).or_default().push(ValueData { key: kind.key().into(), value: *value });
     }
     for values in found.values_mut() {
-        values.stable_sort_by_key(|value| value.key.as_str() == QuotaKind::Produce.key());
+        values.sort_by_key(|value| value.key.as_str() == QuotaKind::Produce.key());
     }
     let part = |(entity_type, name): (&'static str, Option<String>)| EntityData {
         entity_type: entity_type.into(),

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use raftsman_protocol::{ApiKey, Str};
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use crate::api::{CloseReason, Context, Node};
 
@@ -58,7 +58,7 @@ fn table(node: &impl Node, version: i16) -> ApiVersionsResponse {
     let image = node.metadata().load();
     let mut api_keys: Vec<ApiVersion> =
         node.apis().into_iter().map(|(key, min, max)| api_version(key, min, max)).collect();
-    api_keys.stable_sort_by_key(|api| api.api_key);
+    api_keys.sort_by_key(|api| api.api_key);
     let supported = features::SUPPORTED.iter().filter(|(_, min, _)| *min > 0 || version >= FEATURE_LEVEL_ZERO_FROM);
     ApiVersionsResponse {
         api_keys,

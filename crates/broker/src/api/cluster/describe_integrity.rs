@@ -10,7 +10,7 @@ use raftsman_protocol::messages::describe_integrity::{
 };
 use raftsman_replica::Corruption;
 use raftsman_settings::node::PARTITIONS_MAX_BYTES;
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
@@ -30,7 +30,7 @@ pub async fn handle(
     }
     let mut status = ctx.state.replicas.integrity_status();
     let scrub = ctx.state.replicas.scrub_status();
-    status.findings.stable_sort_by_key(|finding| Reverse(finding.is_unrecoverable));
+    status.findings.sort_by_key(|finding| Reverse(finding.is_unrecoverable));
     let image = ctx.state.metadata.load();
     let topics = request.counts_hidden_topics.then(|| image.topics.values()).into_iter().flatten();
     let hidden = topics.filter(|topic| !ctx.permits(Operation::Describe, Resource::Topic(&topic.name)));

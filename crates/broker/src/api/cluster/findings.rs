@@ -3,7 +3,7 @@
 use raftsman_metadata::TopicImage;
 use raftsman_protocol::messages::describe_integrity::DescribedFinding;
 use raftsman_replica::RetentionHold;
-use raftsman_types::{StableSort, size, span};
+use raftsman_types::{size, span};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
@@ -27,7 +27,7 @@ pub(super) async fn describe(ctx: &Context) -> Result<Vec<DescribedFinding>, Clo
     findings.extend(
         holds.into_iter().filter_map(|(at, hold)| Some(of_hold(image.topic(at.topic_id)?, at.partition, hold))),
     );
-    findings.stable_sort_by_key(|finding| finding.message.clone());
+    findings.sort_by_key(|finding| finding.message.clone());
     findings.dedup();
     let mut described = Vec::new();
     for blocks_queue in [true, false] {

@@ -37,7 +37,7 @@ use raftsman_protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
-use raftsman_types::{BrokerId, Caller, CollectMap, ErrorCode, TopicId, Uuid};
+use raftsman_types::{BrokerId, Caller, ErrorCode, TopicId, Uuid};
 
 use crate::api::authorize::rejectable;
 use crate::api::groups::{offset_commit, offset_delete, offset_fetch};
@@ -86,7 +86,7 @@ pub async fn handle(
         return rewind(&node, &request.rewound).await;
     }
     let mut response = CommitLinkOffsetsResponse::default();
-    let rewound = request.rewound.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
+    let rewound: BTreeMap<_, _> = request.rewound.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect();
     for result in join_all(request.groups.iter().map(|group| copy(&node, group, &rewound))).await {
         let (error, kept) = result?;
         response.group_errors.push(error);
@@ -104,7 +104,7 @@ pub async fn handle(
 /// Rewinding a cluster link truncates its mirror topics, so committed offsets may lie beyond the new log end. Lowers
 /// such offsets to the truncation points, for all groups that this broker coordinates.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
-    let epochs = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
+    let epochs: BTreeMap<_, _> = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect();
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
     let mut response = CommitLinkOffsetsResponse { error_code: error.code(), ..Default::default() };
     for listed in groups {

@@ -13,7 +13,7 @@ use raftsman_protocol::messages::share_fetch::{
     ShareFetchableTopicResponse,
 };
 use raftsman_protocol::{Records, Str};
-use raftsman_types::{CollectMap, ErrorCode, TopicId, TopicIdPartition};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
 use super::acknowledging::{
@@ -136,7 +136,7 @@ async fn await_stored(applied: &[AppliedAcknowledgements]) -> BTreeMap<TopicIdPa
     let partitions = applied
         .iter()
         .map(|applied| TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition });
-    partitions.zip(outcomes).collect_map()
+    partitions.zip(outcomes).collect()
 }
 
 #[inline]
@@ -196,7 +196,7 @@ async fn load(
     let each = stream::iter(partitions.to_vec())
         .map(|at| async move { ctx.state.share.refresh(group, at, settings).await.err().map(|error| (at, error)) });
     let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
-    failed.into_iter().flatten().collect_map()
+    failed.into_iter().flatten().collect()
 }
 
 /// The state of a ShareFetch request that is acquiring records.

@@ -10,7 +10,7 @@ use raftsman_protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
     AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction,
 };
-use raftsman_types::{CollectMap, ErrorCode, ProducerEpoch, ProducerId, TopicId, is_internal_topic};
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId, is_internal_topic};
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
@@ -92,7 +92,7 @@ fn topic_ids(ctx: &Context, topics: &[AddPartitionsToTxnTopic]) -> TopicIds {
         Some(known) if TopicId(topic.topic_id) == TopicId::ZERO => known.id,
         _ => TopicId(topic.topic_id),
     };
-    TopicIds(topics.iter().map(|topic| (topic.name.clone(), id_of(topic))).collect_map())
+    TopicIds(topics.iter().map(|topic| (topic.name.clone(), id_of(topic))).collect())
 }
 
 fn partitions_of(topic: &AddPartitionsToTxnTopic) -> impl Iterator<Item = Partition> {

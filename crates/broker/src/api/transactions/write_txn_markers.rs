@@ -8,7 +8,7 @@ use raftsman_protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use raftsman_types::{CollectMap, ErrorCode, ProducerEpoch, ProducerId, TopicId};
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
@@ -42,7 +42,7 @@ pub async fn handle(
 
 fn decode_marker(marker: WritableTxnMarker) -> Marker {
     let ids = marker.topics.iter().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
-    let topic_ids = TopicIds(ids.filter(|(_, id)| *id != TopicId::ZERO).collect_map());
+    let topic_ids = TopicIds(ids.filter(|(_, id)| *id != TopicId::ZERO).collect());
     let partitions = marker.topics.into_iter().flat_map(|topic| {
         let name = topic.name;
         topic.partition_indexes.into_iter().map(move |partition| (name.clone(), partition))

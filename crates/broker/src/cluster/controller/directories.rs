@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_rpc::{controller as pb, id_bytes};
-use raftsman_types::{CollectMap, DirectoryId, TopicIdPartition};
+use raftsman_types::{DirectoryId, TopicIdPartition};
 use tokio::sync::Notify;
 
 use super::ControllerClient;
@@ -37,7 +37,7 @@ impl UnreportedDirectories {
     }
 
     fn batch(&self) -> BTreeMap<TopicIdPartition, DirectoryId> {
-        self.waiting.lock().iter().take(MAX_BATCH).map(|(at, directory)| (*at, *directory)).collect_map()
+        self.waiting.lock().iter().take(MAX_BATCH).map(|(at, directory)| (*at, *directory)).collect()
     }
 
     /// Dequeues the assignments in `batch`, which the controller has accepted. A replica stays queued if it moved or

@@ -18,7 +18,6 @@ use std::time::UNIX_EPOCH;
 
 use raftsman_tools::output::complain;
 use raftsman_tools::signals::EndSignals;
-use raftsman_types::StableSort;
 use rustix::process::{Signal, geteuid, kill_current_process_group};
 
 use crate::cluster::parent::wait_for_end;
@@ -122,7 +121,7 @@ pub fn cluster_directories(parent: &Path) -> Vec<PathBuf> {
             && fs::read_to_string(entry.path().join(LOCK_FILE)).is_ok_and(|name| entry.file_name() == *name)
     });
     let mut directories: Vec<PathBuf> = own.map(|entry| entry.path()).collect();
-    directories.stable_sort();
+    directories.sort();
     directories
 }
 

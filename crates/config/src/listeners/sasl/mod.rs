@@ -15,7 +15,6 @@ use std::time::Duration;
 use raftsman_net::{SaslCredentials, SaslServer, SaslSettings};
 use raftsman_sasl::Mechanism;
 use raftsman_settings::node;
-use raftsman_types::CollectMap;
 
 pub use self::client::client_credentials;
 use self::modules::ModuleOptions;
@@ -223,7 +222,7 @@ fn plain_users(listener: &str, module: ModuleOptions) -> Result<BTreeMap<String,
     let options =
         module.require(Mechanism::Plain).map_err(|why| of_listener(listener, &format!("it needs users: {why}")))?;
     let user = |(option, password): (String, String)| Some((option.strip_prefix(USER_PREFIX)?.to_owned(), password));
-    let users: BTreeMap<String, String> = options.into_iter().filter_map(user).collect_map();
+    let users: BTreeMap<String, String> = options.into_iter().filter_map(user).collect();
     if users.is_empty() {
         return Err(ConfigError::Contradiction(format!(
             "{place} has no users, so nobody could connect to listener {listener} with PLAIN: add \

@@ -6,7 +6,6 @@ use raftsman_sasl::Mechanism;
 use raftsman_settings::listener::Prefixed;
 use raftsman_settings::node;
 use raftsman_settings::syntax::jaas::{self, LoginModule};
-use raftsman_types::CollectMap;
 
 use super::values::ListenerValues;
 use crate::input::{ConfigError, JaasFile, JavaOptions};
@@ -98,7 +97,7 @@ impl ModuleOptions {
             module
         });
         let options = own.into_iter().chain(shared).map(|module| module.options);
-        let options = options.reduce(|first, later| later.into_iter().chain(first).collect_map());
+        let options = options.reduce(|first, later| later.into_iter().chain(first).collect());
         // An unresolved template placeholder would be a password that anyone can guess.
         match options.iter().flatten().find(|(_, value)| value.starts_with("${") && value.ends_with('}')) {
             Some((name, _)) => Err(format!(

@@ -6,7 +6,7 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, QuotaEntity, Q
 use raftsman_protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, EntityResult, EntryData, EntryResult, OpData,
 };
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 use rand::Rng;
 
 use super::call::Call;
@@ -43,7 +43,7 @@ pub(super) fn alter_client_quotas(
         };
         // Kafka returns the client ID before the user.
         let mut parts = entry.entity.clone();
-        parts.stable_sort_by_key(|part| part.entity_type.as_str() == QuotaEntity::USER);
+        parts.sort_by_key(|part| part.entity_type.as_str() == QuotaEntity::USER);
         let entity =
             parts.into_iter().map(|part| EntityResult { entity_type: part.entity_type, entity_name: part.entity_name });
         entries.push(EntryResult { error_code: code.code(), error_message, entity: entity.collect() });

@@ -9,9 +9,7 @@ use std::sync::Arc;
 use raftsman_metadata::{
     DeletedMirror, DeletedTopic, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
 };
-use raftsman_types::{
-    BrokerId, DirectoryId, ErrorCode, PartitionEpoch, StableSort, TopicId, TopicIdPartition, WallTime,
-};
+use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, TopicIdPartition, WallTime};
 
 use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
 use super::election::{Election, Target, directory_of, without};
@@ -82,7 +80,7 @@ fn abandon_prefix(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
 /// given, also removes the deleted topics that have expired by that time.
 pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
-    newest_first.stable_sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
+    newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
     let mut topics = 0;
     let mut partitions = 0;
     for deleted in newest_first {

@@ -11,7 +11,7 @@ use raftsman_metadata::{
 use raftsman_settings::node::{
     DELETED_TOPIC_RETENTION_MS, PARTITIONS_MAX_BYTES, TOPIC_MAX_PARTITIONS, TOPIC_MIN_REPLICATION_FACTOR,
 };
-use raftsman_types::{BrokerId, CollectMap, ErrorCode, is_internal_topic};
+use raftsman_types::{BrokerId, ErrorCode, is_internal_topic};
 
 use super::reassignment::target_replicas;
 use crate::decide::context::{Decision, DecisionContext, Draft, MemoryReports, RequestError, rejection};
@@ -45,7 +45,7 @@ impl<'a> Limits<'a> {
         Limits {
             image,
             memory: context.reports.memory(),
-            nodes: ids.into_iter().map(|id| (id, limits_of(id))).collect_map(),
+            nodes: ids.into_iter().map(|id| (id, limits_of(id))).collect(),
         }
     }
 

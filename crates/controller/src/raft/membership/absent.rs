@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftsman_types::{BrokerId, CollectMap, WaitLog};
+use raftsman_types::{BrokerId, WaitLog};
 
 use super::Members;
 use super::wait_reason::name;
@@ -18,7 +18,7 @@ impl Members {
         let seeds = self.node.address_book.seeds();
         let is_foreign = |other: &&Description| other.is_member() && other.cluster_id.as_deref() != Some(&*own);
         let others = responses.iter().filter(|other| seeds.contains(&other.address)).filter(is_foreign);
-        *self.in_other_clusters.lock() = others.clone().map(|it| (it.node.node_id, it.address.clone())).collect_map();
+        *self.in_other_clusters.lock() = others.clone().map(|it| (it.node.node_id, it.address.clone())).collect();
         let named: Vec<String> = others
             .map(|other| format!("{} to cluster {}", name(other), other.cluster_id.as_deref().unwrap_or_default()))
             .collect();

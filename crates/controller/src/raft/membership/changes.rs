@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use super::Members;
 use super::features::check_joiner;
@@ -234,8 +234,8 @@ impl Members {
     /// `controller.quorum.voters`.
     async fn remove_wrong_voters(&self, membership: &Membership) {
         let node_of = |id| Some((id, membership.get_node(&id)?));
-        let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect_map();
-        let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect_map();
+        let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect();
+        let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect();
         let node_ids: BTreeSet<BrokerId> = voters.values().copied().collect();
         if node_ids.len() == voters.len() && self.node.address_book.listed().is_empty() {
             return;

@@ -1,11 +1,11 @@
 //! Collects the feature levels that the controllers support, and rejects or stops a controller that does not support a
 //! finalized level.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use raftsman_metadata::{MetadataImage, NodeLimits, features};
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use super::Members;
 use crate::decide::Controllers;
@@ -24,7 +24,7 @@ impl Members {
     pub async fn survey_controllers(&self) -> Controllers {
         let membership = self.node.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
-        let mut reports = voters.map(|node| (node.node_id, None)).collect_map();
+        let mut reports: BTreeMap<_, _> = voters.map(|node| (node.node_id, None)).collect();
         reports.insert(self.node.node_id(), Some(features::supported()));
         let attempts = if self.node.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
         for _ in 0..attempts {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, StableSort, Uuid, WaitLog};
+use raftsman_types::{BrokerId, Uuid, WaitLog};
 use tonic::Code;
 
 use super::Members;
@@ -129,7 +129,7 @@ impl Members {
         let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
         // If `raftsman quorum reform` has replaced the quorum, members of the old quorum may still respond. Sort the
         // members of the newest quorum first, so that this controller joins that one.
-        others.stable_sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
+        others.sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
         } else if own_entry.is_some() {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft::Comparison;
-use raftsman_types::{CollectMap, WaitLog};
+use raftsman_types::WaitLog;
 
 use super::Members;
 use super::wait_reason::ids;
@@ -104,7 +104,7 @@ impl Members {
 }
 
 fn voters_of(membership: &Membership) -> BTreeMap<RaftId, QuorumNode> {
-    membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect_map()
+    membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect()
 }
 
 /// Builds the warning that names the missing voters of a leaderless quorum. Returns `None` if a majority is present.

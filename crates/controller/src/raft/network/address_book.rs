@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use parking_lot::RwLock;
-use raftsman_types::{BrokerId, CollectMap};
+use raftsman_types::BrokerId;
 
 use crate::config::{ControllerConfig, Voter};
 use crate::raft::types::{QuorumNode, format_address};
@@ -29,12 +29,12 @@ pub(in crate::raft) struct AddressBook {
 impl AddressBook {
     pub fn new(config: &ControllerConfig) -> AddressBook {
         let voters: BTreeMap<BrokerId, (String, u16)> =
-            config.voters.iter().map(|Voter { node_id, host, port }| (*node_id, (host.clone(), *port))).collect_map();
+            config.voters.iter().map(|Voter { node_id, host, port }| (*node_id, (host.clone(), *port))).collect();
         let (host, port) = config.own_address();
         let own = QuorumNode { node_id: config.node_id, directory_id: config.directory_id, host, port };
         let initial = if voters.is_empty() { &config.initial_controllers } else { &config.voters };
         AddressBook {
-            initial_voters: initial.iter().map(|it| (it.node_id, format_address(&it.host, it.port))).collect_map(),
+            initial_voters: initial.iter().map(|it| (it.node_id, format_address(&it.host, it.port))).collect(),
             voters,
             bootstrap: config.bootstrap_servers.clone(),
             own,
@@ -67,7 +67,7 @@ impl AddressBook {
 
     /// Returns the `host:port` address of each voter in `controller.quorum.voters`.
     pub fn listed(&self) -> BTreeMap<BrokerId, String> {
-        self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect_map()
+        self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect()
     }
 
     /// The voters with which a new cluster is formed: `controller.quorum.voters`, or `--initial-controllers` if that

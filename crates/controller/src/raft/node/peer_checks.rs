@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use openraft::ReadPolicy;
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, CollectMap, WallTime};
+use raftsman_types::{BrokerId, WallTime};
 
 use super::RaftNode;
 use crate::raft::env::{extend, timeout};
@@ -22,7 +22,7 @@ impl RaftNode {
             Some(member) => member.wall_time_ms.map(|ms| (id, Some(WallTime(ms)))),
             None => Some((id, None)),
         };
-        self.describe_other_voters(false, extend(TIMEOUT)).await.into_iter().filter_map(clock).collect_map()
+        self.describe_other_voters(false, extend(TIMEOUT)).await.into_iter().filter_map(clock).collect()
     }
 
     pub fn note_caller(&self, broker: BrokerId) {
@@ -52,7 +52,7 @@ impl RaftNode {
     /// Has the other voters contact each other. Returns, for each one that responds, the voters that it cannot reach.
     pub async fn probe_links(&self) -> BTreeMap<BrokerId, Vec<i32>> {
         let members = self.describe_other_voters(true, 2 * self.timeouts.extend(TIMEOUT)).await;
-        members.into_iter().filter_map(|(id, member)| Some((id, member?.unreachable_voters))).collect_map()
+        members.into_iter().filter_map(|(id, member)| Some((id, member?.unreachable_voters))).collect()
     }
 
     pub(in crate::raft) async fn unreachable_voters(&self) -> Vec<i32> {

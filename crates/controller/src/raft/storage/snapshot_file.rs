@@ -19,7 +19,6 @@ use prost::Message;
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_rpc::controller::SnapshotPart;
 use raftsman_rpc::{metadata, raft as pb};
-use raftsman_types::StableSort;
 use tokio::sync::watch;
 
 use crate::raft::kv::{corruption, crc32c, is_unreadable, read_media};
@@ -242,7 +241,7 @@ impl SnapshotDirectory {
                 files.push(file);
             }
         }
-        files.stable_sort();
+        files.sort();
         Ok(files)
     }
 

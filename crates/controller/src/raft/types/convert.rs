@@ -7,7 +7,7 @@ use openraft::EntryPayload;
 use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::{ConvertError, id_bytes, id_from_bytes};
-use raftsman_types::{BrokerId, CollectMap, DirectoryId};
+use raftsman_types::{BrokerId, DirectoryId};
 
 use super::{
     EncodedEntry, Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership, TypeConfig, Vote,
@@ -30,7 +30,7 @@ pub(in crate::raft) fn acknowledged_to_pb(by_member: &BTreeMap<RaftId, LogId>) -
 }
 
 pub(in crate::raft) fn acknowledged_from_pb(acknowledged: &[pb::Acknowledgement]) -> BTreeMap<RaftId, LogId> {
-    acknowledged.iter().filter_map(|it| Some((it.raft_id, log_id_from_pb(it.log_id.as_ref()?)))).collect_map()
+    acknowledged.iter().filter_map(|it| Some((it.raft_id, log_id_from_pb(it.log_id.as_ref()?)))).collect()
 }
 
 pub(in crate::raft) fn vote_to_pb(vote: &Vote) -> pb::BallotVote {

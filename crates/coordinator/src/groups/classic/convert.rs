@@ -5,7 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ClassicMemberMetadata, ClassicProtocol, ConsumerGroupMemberMetadataValue,
 };
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use super::join::rejected_join;
 use super::sync::rejected_sync;
@@ -48,7 +48,7 @@ impl Group {
         let protocol =
             |(name, metadata): &(Str, bytes::Bytes)| ClassicProtocol { name: name.clone(), metadata: metadata.clone() };
         let mut subscribed_topic_names: Vec<Str> = subscription.topics.iter().map(Str::detached).collect();
-        subscribed_topic_names.stable_sort();
+        subscribed_topic_names.sort();
         let value = ConsumerGroupMemberMetadataValue {
             instance_id: member.instance_id.clone(),
             rack_id: subscription.rack_id.as_ref().map(Str::detached),

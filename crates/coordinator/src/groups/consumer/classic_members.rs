@@ -13,7 +13,7 @@ use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use super::draft::{DecisionInputs, Draft};
 use super::heartbeat::{check_group_size, empty_member_metadata, follow, is_assignment_due, note, replace};
@@ -89,7 +89,7 @@ impl Groups {
         }
         let before = draft.group.member(&id).and_then(|member| member.subscription.clone());
         let mut names: Vec<Str> = subscription.topics.iter().map(Str::detached).collect();
-        names.stable_sort();
+        names.sort();
         let after = ConsumerGroupMemberMetadataValue {
             rack_id: subscription.rack_id.as_ref().map(Str::detached),
             subscribed_topic_names: names,

@@ -10,7 +10,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{CollectMap, ErrorCode, Uuid, WallTime};
+use raftsman_types::{ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
 use super::hints::AssignmentHints;
@@ -155,7 +155,7 @@ impl<'a> Draft<'a> {
     fn partition_counts(&self, image: &MetadataImage) -> BTreeMap<Uuid, i32> {
         let topics = self.group.subscribed_topics();
         let existing = topics.iter().filter_map(|name| image.topic_by_name(name));
-        existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect_map()
+        existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
     }
 
     /// Moves a member's current assignment one step towards its target assignment.

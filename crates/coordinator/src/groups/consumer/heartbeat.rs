@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
-use raftsman_types::{ErrorCode, StableSort, Uuid};
+use raftsman_types::{ErrorCode, Uuid};
 
 use super::Rejection;
 use super::draft::{DecisionInputs, Draft};
@@ -278,7 +278,7 @@ fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     }
     if let Some(names) = &request.subscribed_topic_names {
         after.subscribed_topic_names = names.iter().map(Str::detached).collect();
-        after.subscribed_topic_names.stable_sort();
+        after.subscribed_topic_names.sort();
         after.subscribed_topic_names.dedup();
     }
     if let Some(pattern) = &request.subscribed_topic_regex {

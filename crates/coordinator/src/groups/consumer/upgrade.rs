@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupTargetAssignmentMetadataValue;
-use raftsman_types::CollectMap;
 
 use crate::groups::classic::Group;
 use crate::groups::state::consumer::{Change, Current, Held, MemberState};
@@ -18,9 +17,8 @@ pub(super) fn changes_from(classic: &Group, image: &MetadataImage) -> Result<Vec
         assignment_timestamp: 0,
     }))];
     for (id, subscription, partitions) in classic.to_consumer_members(image)? {
-        let held =
-            partitions.iter().map(|(topic, indexes)| (*topic, indexes.iter().map(|i| (*i, epoch)).collect_map()));
-        let assigned: Held = held.collect_map();
+        let held = partitions.iter().map(|(topic, indexes)| (*topic, indexes.iter().map(|i| (*i, epoch)).collect()));
+        let assigned: Held = held.collect();
         let state = MemberState::Stable;
         let current = Current { epoch, previous_epoch: epoch, state, assigned, revoking: Held::new() };
         changes.push(Change::Subscription(id.clone(), Some(Arc::new(subscription))));

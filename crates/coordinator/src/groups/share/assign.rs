@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_types::{CollectMap, Uuid};
+use raftsman_types::Uuid;
 
 use crate::groups::consumer_protocol::Partitions;
 
@@ -74,10 +74,8 @@ pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Ve
 /// Assigns each member without partitions to one of the partitions with the fewest members.
 fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, assigned: &mut [Partitions]) {
     // For each topic, pairs of (members that this function has added to the partition, partition), fewest first.
-    let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> = counts
-        .iter()
-        .map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect()))
-        .collect_map();
+    let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> =
+        counts.iter().map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect())).collect();
     for (reader, given) in readers.iter().zip(assigned).filter(|(_, given)| given.is_empty()) {
         let firsts = reader.topics.iter().filter_map(|topic| {
             let (count, partition) = sharers.get(topic)?.first()?;
@@ -145,7 +143,7 @@ fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -
             *shares.entry(*topic).or_default() += ONE_MEMBER / partitions.max(1);
         }
     }
-    shares.into_iter().map(|(topic, share)| (topic, share.div_ceil(ONE_MEMBER) as usize)).collect_map()
+    shares.into_iter().map(|(topic, share)| (topic, share.div_ceil(ONE_MEMBER) as usize)).collect()
 }
 
 impl Reader<'_> {

@@ -9,7 +9,7 @@ use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatReque
 use raftsman_protocol::messages::share_group_records::{
     ShareGroupMemberMetadataValue, ShareGroupMetadataValue, ShareGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicId, Uuid, WallTime};
+use raftsman_types::{ErrorCode, TopicId, Uuid, WallTime};
 
 use super::assign::{Reader, assign_with_queues};
 use crate::groups::Record;
@@ -141,7 +141,7 @@ impl Draft<'_> {
         }
         if let Some(names) = &request.subscribed_topic_names {
             after.subscribed_topic_names = names.iter().map(Str::detached).collect();
-            after.subscribed_topic_names.stable_sort();
+            after.subscribed_topic_names.sort();
             after.subscribed_topic_names.dedup();
         }
         after.client_id = origin.client_id.detached();
@@ -245,7 +245,7 @@ impl Draft<'_> {
         let subscribed = self.group.subscribed_topics();
         let existing = subscribed.iter().filter_map(|name| self.image.topic_by_name(name));
         let mut counts: BTreeMap<Uuid, i32> =
-            existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect_map();
+            existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect();
         self.group.withhold_initializing(&mut counts);
         let targets = assign_with_queues(&readers, counts, self.queue_topics().iter().filter_map(id_of));
         let changed = members.iter().zip(targets).filter(|((_, member, _), target)| match &member.target {

@@ -13,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
 use raftsman_protocol::messages::streams_group_records::KeyValue;
-use raftsman_types::StableSort;
 
 use super::topology::TaskPlan;
 use crate::groups::config::Standbys;
@@ -210,7 +209,7 @@ impl<'a> Assignment<'a> {
             (members[to].reports_lag && !has_state).then_some((*place, from, to))
         };
         let mut moves: Vec<(TaskId<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
-        moves.stable_sort_by_key(|(place, _, to)| self.holder(place, Holding::Warmup) != Some(*to));
+        moves.sort_by_key(|(place, _, to)| self.holder(place, Holding::Warmup) != Some(*to));
         for (rank, (place, from, to)) in moves.into_iter().enumerate() {
             self.holders.remove(&place);
             self.given[to].remove(&Task { role: Role::Active, subtopology: place.0.clone(), partition: place.1 });

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::streams_group_heartbeat as heartbeat;
 use raftsman_protocol::messages::streams_group_records::{
     CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicConfig, TopicInfo,
 };
-use raftsman_types::{ErrorCode, StableSort};
+use raftsman_types::ErrorCode;
 
 use super::progress::Progress;
 use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, of_role};
@@ -133,7 +133,7 @@ pub(super) fn stored_topology(topology: &heartbeat::Topology) -> StreamsGroupTop
                 value: config.value.detached(),
             };
             let mut topic_configs: Vec<TopicConfig> = topic.topic_configs.iter().map(config).collect();
-            topic_configs.stable_sort_by(|a, b| a.key.cmp(&b.key));
+            topic_configs.sort_by(|a, b| a.key.cmp(&b.key));
             TopicInfo {
                 name: topic.name.detached(),
                 partitions: topic.partitions,
@@ -155,7 +155,7 @@ pub(super) fn stored_topology(topology: &heartbeat::Topology) -> StreamsGroupTop
             repartition_source_topics: sorted(&group.repartition_source_topics),
         };
         let mut groups: Vec<CopartitionGroup> = groups.iter().map(group).collect();
-        groups.stable_sort_by(|a, b| {
+        groups.sort_by(|a, b| {
             let order = (&a.source_topics, &a.repartition_source_topics);
             order.cmp(&(&b.source_topics, &b.repartition_source_topics))
         });
@@ -171,6 +171,6 @@ pub(super) fn stored_topology(topology: &heartbeat::Topology) -> StreamsGroupTop
         copartition_groups: groups(&subtopology.copartition_groups),
     };
     let mut subtopologies: Vec<Subtopology> = topology.subtopologies.iter().map(subtopology).collect();
-    subtopologies.stable_sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
+    subtopologies.sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
     StreamsGroupTopologyValue { epoch: topology.epoch, subtopologies }
 }

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::Str;
-use raftsman_types::CollectMap;
 
 use super::Draft;
 use crate::groups::state::streams::{Current, OUTDATED, Role, StreamsGroup, inputs};
@@ -21,7 +20,7 @@ pub(in crate::groups) fn decide_outdated_tasks(
     let names: BTreeSet<&Str> = deleted.iter().map(|topic| &topic.name).collect();
     let readers = deleted.iter().flat_map(|topic| state.readers_of(&topic.name)).filter(|(id, _)| is_meant(id));
     let groups: BTreeMap<&Str, &StreamsGroup> =
-        readers.filter_map(|(id, stored)| Some((id, stored.streams.as_deref()?))).collect_map();
+        readers.filter_map(|(id, stored)| Some((id, stored.streams.as_deref()?))).collect();
     let mut records = Vec::new();
     for (group_id, group) in groups {
         let subtopologies = group.subtopologies().iter().filter(|of| inputs(of).any(|input| names.contains(input)));

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, TaskOffset};
-use raftsman_types::{CollectMap, MonotonicTime};
+use raftsman_types::MonotonicTime;
 
 use crate::groups::state::footprint::ITEM_BYTES;
 use crate::groups::state::streams::{Member, Role, Task};
@@ -51,7 +51,7 @@ impl Progress {
             let unchanged = self.warming.get(task).filter(|(before, _)| *before == offset);
             (task.clone(), unchanged.copied().unwrap_or((offset, now)))
         });
-        self.warming = warming.collect_map();
+        self.warming = warming.collect();
         self.heard_at = now;
     }
 
@@ -59,7 +59,7 @@ impl Progress {
     /// behind, and warm-up tasks with an unknown end offset that have not advanced for `STANDSTILL`.
     pub fn caught_up(&self, acceptable_lag: i64) -> Vec<(&Str, i32)> {
         let reached: HashMap<_, _> = known(&self.reached).collect();
-        let ends = known(self.ends.as_deref().unwrap_or_default()).collect_map();
+        let ends: BTreeMap<_, _> = known(self.ends.as_deref().unwrap_or_default()).collect();
         let lag = |id, end: i64| end.saturating_sub(reached.get(id).copied().unwrap_or(0));
         let near = ends.iter().filter(|(id, end)| lag(*id, **end) <= acceptable_lag).map(|(id, _)| *id);
         let still = self.warming.iter().filter(|(_, (_, since))| self.heard_at >= *since + STANDSTILL);

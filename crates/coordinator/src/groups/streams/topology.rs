@@ -8,7 +8,7 @@ use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicC
 use raftsman_protocol::messages::streams_group_records::{
     CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicInfo,
 };
-use raftsman_types::{CollectMap, listed};
+use raftsman_types::listed;
 
 use crate::groups::state::streams::inputs;
 
@@ -110,7 +110,7 @@ struct Counts<'a> {
 impl<'a> Counts<'a> {
     fn new(topology: &'a StreamsGroupTopologyValue, image: &'a MetadataImage) -> Counts<'a> {
         let topics = topology.subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
-        let between = topics.map(|topic| (&topic.name, fixed(topic))).collect_map();
+        let between: BTreeMap<_, _> = topics.map(|topic| (&topic.name, fixed(topic))).collect();
         Counts { topology, image, between }
     }
 
@@ -201,7 +201,7 @@ impl<'a> Counts<'a> {
             }
         }
         let enforced = between.iter().filter_map(|topic| Some((&topic.name, Some(fixed(topic)?))));
-        let all_fixed: BTreeMap<&Str, Option<i32>> = sources.into_iter().chain(enforced).collect_map();
+        let all_fixed: BTreeMap<&Str, Option<i32>> = sources.into_iter().chain(enforced).collect();
         let widest = between.iter().filter_map(|topic| self.of(&topic.name)).max();
         let Some(common) = all_fixed.values().next().copied().flatten().or(widest) else { return Ok(()) };
         if all_fixed.values().any(|count| *count != Some(common)) {

@@ -8,7 +8,7 @@ use axum::extract::State;
 use raftsman_client::any_group::{self, Kind};
 use raftsman_client::{OffsetAt, Offsets, PlanError, ResetTo};
 use raftsman_metadata::{Operation, Resource};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -71,7 +71,7 @@ pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, qu
     let (name, to) = (query.need("name")?, target(&query)?);
     let kind = Kind::look_up(&user.client, name).await?;
     let group = any_group::ask(user.client.clone(), name.to_owned(), kind).await?;
-    let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect_map();
+    let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
     let partitions = chosen(&console, &user, &query, &current)?;
     let plan = user.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
         PlanError::Client(error) => error.into(),
@@ -116,7 +116,7 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
         }
     }
     let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
-    let offsets: Offsets = offsets.into_iter().map(entry).collect_map();
+    let offsets: Offsets = offsets.into_iter().map(entry).collect();
     let response = outcome(Kind::look_up(&user.client, name).await?.alter_offsets(&user.client, name, &offsets).await)?;
     raftsman_queues::reset_journal(&user.client, name, &offsets).await?;
     Ok(response)

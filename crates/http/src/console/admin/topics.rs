@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use raftsman_client::{ConfigChange, ConfigResource, NewTopic, Offsets, ResourceKind};
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 use serde::Deserialize;
 use tokio::time::Instant;
 
@@ -101,7 +101,7 @@ pub(crate) async fn delete_records(
     let topic = find(&image, query.need("name")?)?;
     let chosen: Vec<i32> = partition.map_or_else(|| topic.partitions.keys().copied().collect(), |one| vec![one]);
     let cut = |partition| (TopicPartition { topic: topic.name.clone(), partition }, before.unwrap_or(ALL_RECORDS));
-    let offsets: Offsets = chosen.into_iter().map(cut).collect_map();
+    let offsets: Offsets = chosen.into_iter().map(cut).collect();
     let result = user.client.delete_records(&offsets).await.into_values().try_for_each(|result| result.map(drop));
     match result.as_ref().err().and_then(|error| error.code()) {
         Some(ErrorCode::OffsetOutOfRange) => Err(Failure::bad_request("the offset is beyond the end of the partition")),

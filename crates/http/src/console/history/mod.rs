@@ -15,7 +15,6 @@ use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
 use raftsman_client::group_lag::Stall;
 use raftsman_metadata::Resource;
-use raftsman_types::StableSort;
 use serde_json::{Value, json};
 use tokio::sync::{Notify, watch};
 
@@ -110,7 +109,7 @@ pub(crate) async fn history(State(console): State<Shared>, user: ConsoleUser, qu
     } else {
         let peak = |name| Some((of_group(name)?.iter().map(|point| point.lag).fold(0.0, f64::max), name));
         let mut peaks = Vec::from_iter(samples.group_names().filter_map(peak));
-        peaks.stable_sort_by(|a, b| b.0.total_cmp(&a.0));
+        peaks.sort_by(|a, b| b.0.total_cmp(&a.0));
         let highest = peaks.iter().take(MAX_CHARTED_GROUPS);
         view["groups"] = highest.filter_map(|(_, name)| Some(lag(name, &of_group(name)?))).collect();
         view["groupCount"] = peaks.len().into();

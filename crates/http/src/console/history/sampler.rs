@@ -10,7 +10,7 @@ use raftsman_client::Client;
 use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{CollectMap, StableSort, TopicPartition};
+use raftsman_types::TopicPartition;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::recorders::Recorders;
@@ -114,12 +114,12 @@ impl Priorities {
             tracing::debug!(target: LOGGER, "the console's lag charts have a gap: {error}");
             Vec::new()
         });
-        listed.stable_sort_by_key(|group| (group.state == "Empty", Reverse(self.0.get(&group.group_id).copied())));
+        listed.sort_by_key(|group| (group.state == "Empty", Reverse(self.0.get(&group.group_id).copied())));
         listed.truncate(MAX_GROUPS);
         let (mut live, mut idle) = listed.split_at(listed.partition_point(|group| group.state != "Empty"));
         let now = Instant::now();
         let earlier = idle.iter().filter_map(|group| self.0.remove_entry(&group.group_id));
-        self.0 = earlier.chain(live.iter().map(|group| (group.group_id.clone(), now))).collect_map();
+        self.0 = earlier.chain(live.iter().map(|group| (group.group_id.clone(), now))).collect();
         let (_, mut groups) = lag::describe_next(client, &mut live, max_offsets).await;
         groups.extend(lag::describe_next(client, &mut idle, max_idle_offsets).await.1);
         groups

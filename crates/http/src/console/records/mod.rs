@@ -19,7 +19,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use raftsman_client::scan::Direction;
 use raftsman_client::{Client, OffsetAt};
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
@@ -273,7 +273,7 @@ async fn tail(
             return Ok(respond(found, &scans, search, &decoder));
         }
         let positions = scans.iter().map(|scan| (scan.cursor.at.partition, scan.resume_at(Direction::Forward)));
-        start = Start::Cursor(Direction::Forward, positions.collect_map());
+        start = Start::Cursor(Direction::Forward, positions.collect());
         sleep(TAIL_PAUSE).await;
     }
 }

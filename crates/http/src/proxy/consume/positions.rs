@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use raftsman_types::{CollectMap, TopicPartition};
+use raftsman_types::TopicPartition;
 
 /// For each partition, the offset of the next record.
 pub(super) type Offsets = BTreeMap<TopicPartition, i64>;
@@ -85,7 +85,7 @@ impl Positions {
 
     pub fn uncommitted(&self) -> Offsets {
         let news = self.confirmed.iter().filter(|(at, offset)| self.committed.get(at) != Some(offset));
-        news.map(|(at, offset)| (at.clone(), *offset)).collect_map()
+        news.map(|(at, offset)| (at.clone(), *offset)).collect()
     }
 
     pub fn note_commit(&mut self, offsets: Offsets) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, Fetcher, GroupOptions, Membership, StartAt};
 use raftsman_metadata::{NamePattern, Operation};
-use raftsman_types::{CollectMap, TopicId, TopicPartition, is_internal_topic};
+use raftsman_types::{TopicId, TopicPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use super::positions::{Offsets, Positions};
@@ -125,7 +125,7 @@ impl Session {
         self.follow_topics();
         let image = self.metadata.load();
         let id = |topic: &Arc<str>| self.topic_ids.get(topic).copied().unwrap_or(image.topic_ids.get(topic).copied());
-        let topic_ids = partitions.iter().map(|at| (at.topic.clone(), id(&at.topic))).collect_map();
+        let topic_ids: BTreeMap<_, _> = partitions.iter().map(|at| (at.topic.clone(), id(&at.topic))).collect();
         drop(image);
         let committed = self.membership.fetch_offsets(&Vec::from_iter(partitions.clone())).await?;
         self.positions.reassign(|at| partitions.contains(at), committed);

@@ -10,7 +10,7 @@ use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, Log, LogError, ReadError, SegmentRepair, StorageError};
 use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset, StableSort};
+use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use crate::ReplicaManager;
 use crate::integrity::findings::{Obstacle, SegmentKey, fails_widely};
@@ -169,7 +169,7 @@ impl Attempt<'_> {
         let state = &target.state;
         let mut sources = Sources::default();
         let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
-        others.stable_sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
+        others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
             let mut peer = Peer::new(self.manager, id);
             let mut wanted = target.repair.lock().missing();

@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use raftsman_log::{StateFile, StoredState};
-use raftsman_types::{Offset, StableSort};
+use raftsman_types::Offset;
 
 use super::pacer::{Pacer, SEGMENT_COST_BYTES};
 use super::schedule::{ScrubProgress, rank};
@@ -87,7 +87,7 @@ impl<'a> Pass<'a> {
         // Hold weak references, because a pass takes days and must not keep deleted replicas in memory.
         let ranked = |replica: Arc<Partition>| (rank(self.directory.id, replica.at), Arc::downgrade(&replica));
         let mut replicas: Vec<_> = replicas.into_iter().map(ranked).collect();
-        replicas.stable_sort_by_key(|(rank, _)| *rank);
+        replicas.sort_by_key(|(rank, _)| *rank);
         let resumed = self.progress.cursor.unwrap_or_else(|| {
             self.progress.started = self.core.wall_time();
             (0, 0)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use raftsman_metadata::MetadataImage;
 use raftsman_tiering::{BucketError, ListedBackups};
-use raftsman_types::{CollectMap, MonotonicTime, TopicId};
+use raftsman_types::{MonotonicTime, TopicId};
 
 use super::Remote;
 use crate::partition::core::Core;
@@ -42,7 +42,7 @@ impl Remote {
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));
-        *known = image.abandoned_prefixes.keys().map(since).collect_map();
+        *known = image.abandoned_prefixes.keys().map(since).collect();
         known.clone()
     }
 }

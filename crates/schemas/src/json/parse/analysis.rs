@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_types::StableSort;
-
 use super::Parser;
 use crate::json::budget::Budget;
 use crate::json::clip;
@@ -94,7 +92,7 @@ impl Parser<'_> {
 
         let node = &mut self.graph[id];
         node.chain = below + usize::from(alias_of.is_none());
-        node.pattern_properties.stable_sort_by(|a, b| a.0.text().cmp(b.0.text()));
+        node.pattern_properties.sort_by(|a, b| a.0.text().cmp(b.0.text()));
         (node.possible, node.has_default, node.alias_of) = (possible, has_default, alias_of);
         node.size += size + node.asserts.pattern.as_ref().map_or(0, |pattern| pattern.text().len());
         Ok(())
@@ -129,7 +127,7 @@ impl Parser<'_> {
             patterns.extend(node.pattern_properties.iter().map(|(pattern, _)| pattern.clone()));
             pending.extend(node.conjuncts());
         }
-        names.stable_sort();
+        names.sort();
         let node = &mut self.graph[id];
         for (position, (.., name)) in names.into_iter().enumerate() {
             node.properties.entry(name).or_insert(Property { schema: ANY, position });

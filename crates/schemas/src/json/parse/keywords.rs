@@ -1,9 +1,7 @@
 //! Reads the keywords of one subschema. Unknown keywords are annotations, as all drafts say.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-use raftsman_types::{CollectMap, StableSort};
 
 use super::references::Reference;
 use super::{Draft, MAX_SUBSCHEMAS, Parser};
@@ -197,7 +195,7 @@ impl<'a> Parser<'a> {
                 if let Some(limit) = LIMITS.iter().find(|limit| limit.keyword == keyword) {
                     let bounds = &mut self.graph[id].asserts.bounds;
                     bounds.push(bound(scope, limit, value)?);
-                    bounds.stable_sort_by_key(|bound| bound.limit.keyword);
+                    bounds.sort_by_key(|bound| bound.limit.keyword);
                 }
             }
         }
@@ -205,7 +203,7 @@ impl<'a> Parser<'a> {
     }
 
     fn read_values(&mut self, id: Id, values: &[Json]) -> Result<(), String> {
-        let mut values = values.iter().map(|value| (identity(value), Types::of(value))).collect_map();
+        let mut values: BTreeMap<_, _> = values.iter().map(|value| (identity(value), Types::of(value))).collect();
         self.count_text(id, values.keys().map(|text| text.len() + 8).sum())?;
         if let Some(earlier) = &self.graph[id].asserts.values {
             values.retain(|text, _| earlier.contains_key(text));

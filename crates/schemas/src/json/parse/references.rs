@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use percent_encoding::percent_decode_str;
-use raftsman_types::CollectMap;
 use referencing::meta;
 
 use super::{Draft, Parser};
@@ -150,7 +149,7 @@ impl<'a> Parser<'a> {
     fn follow(&mut self, root: &'a Json, pointer: &str) -> Option<&'a Json> {
         pointer.split('/').skip(1).try_fold(root, |value, token| match value {
             Json::Object(members) => {
-                let index = || members.iter().map(|(key, member)| (key.as_str(), member)).collect_map();
+                let index = || members.iter().map(|(key, member)| (key.as_str(), member)).collect::<BTreeMap<_, _>>();
                 let keys = self.keys.entry(value).or_insert_with(index);
                 keys.get(token.replace("~1", "/").replace("~0", "~").as_str()).copied()
             }

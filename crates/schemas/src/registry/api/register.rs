@@ -4,7 +4,6 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_types::StableSort;
 use serde_json::{Value, json};
 
 use super::body::{Submission, check_name};
@@ -192,7 +191,7 @@ impl<'a> Call<'a> {
         let normalize =
             submission.normalize || (!importing && registry.setting(subject, "normalize") == Some(&json!(true)));
         if normalize {
-            references.stable_sort();
+            references.sort();
             references.dedup();
         }
         let imports = registry.imports(subject, &references)?;

@@ -35,8 +35,6 @@ pub use share_groups::*;
 pub use topic_defaults::*;
 pub use transactions::*;
 
-use raftsman_types::CollectMap;
-
 use super::ConfigGroup;
 use crate::row::ConfigKey;
 use crate::syntax::similar;
@@ -64,7 +62,7 @@ impl ConfigGroup {
 
 /// The settings of nodes by name. One DescribeConfigs request can look up hundreds of them.
 static BY_NAME: LazyLock<BTreeMap<&str, &ConfigKey>> =
-    LazyLock::new(|| ConfigKey::of_nodes().map(|key| (key.name, key)).collect_map());
+    LazyLock::new(|| ConfigKey::of_nodes().map(|key| (key.name, key)).collect());
 
 impl ConfigKey {
     pub fn of_nodes() -> impl Iterator<Item = &'static ConfigKey> {

@@ -1,7 +1,6 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{ConfigEntry, ConfigSource, ConfigSynonym};
-use raftsman_types::CollectMap;
 
 use super::spec;
 use crate::declarative::execute::batches;
@@ -15,18 +14,19 @@ use crate::declarative::values::Scope;
 fn cluster(text: &str) -> State {
     let present = spec(text);
     let defaults = [("retention.ms", "1000"), ("retention.bytes", "-1"), ("cleanup.policy", "delete")];
-    let defaults = defaults.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map();
+    let defaults: BTreeMap<_, _> =
+        defaults.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let config = |overrides| Config { overrides, defaults: defaults.clone(), ..Config::default() };
     let topics = present.topics.into_iter().flatten().map(|(name, topic)| {
         let config = config(topic.config);
         (name, TopicState { partitions: 3, replication_factors: BTreeSet::from([3]), is_mirror: false, config })
     });
     State {
-        topics: topics.collect_map(),
-        groups: present.groups.into_iter().flatten().map(|(name, own)| (name, config(own))).collect_map(),
+        topics: topics.collect(),
+        groups: present.groups.into_iter().flatten().map(|(name, own)| (name, config(own))).collect(),
         acls: Some(present.acls.unwrap_or_default()),
         allows_everyone: Some(false),
-        quotas: present.quotas.into_iter().flatten().map(|(entity, own)| (entity, config(own))).collect_map(),
+        quotas: present.quotas.into_iter().flatten().map(|(entity, own)| (entity, config(own))).collect(),
         ..State::default()
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::{Acl, Operation, PatternType, Permission, Resource, ResourceType};
-use raftsman_types::CollectMap;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -78,7 +77,7 @@ impl Random {
 
     fn settings(&mut self, choices: &[(&str, &[&str])]) -> Settings {
         let setting = |(name, values): &(&str, &[&str])| self.maybe(|it| ((*name).into(), it.one_of(values).into()));
-        choices.iter().filter_map(setting).collect_map()
+        choices.iter().filter_map(setting).collect()
     }
 
     fn topic(&mut self) -> (String, Topic) {
@@ -107,15 +106,15 @@ impl Random {
 
     fn entity(&mut self) -> QuotaEntity {
         let kinds: &[&str] = self.one_of(&[&["user"][..], &["client-id"], &["user", "client-id"], &["ip"]]);
-        kinds.iter().map(|kind| ((*kind).into(), self.maybe(Random::name))).collect_map()
+        kinds.iter().map(|kind| ((*kind).into(), self.maybe(Random::name))).collect()
     }
 
     fn spec(&mut self) -> Spec {
         Spec {
-            topics: Some(self.several(Random::topic).collect_map()),
-            groups: self.maybe(|it| it.several(|it| (it.name(), it.settings(&GROUP_SETTINGS))).collect_map()),
+            topics: Some(self.several(Random::topic).collect()),
+            groups: self.maybe(|it| it.several(|it| (it.name(), it.settings(&GROUP_SETTINGS))).collect()),
             acls: self.maybe(|it| it.several(Random::acl).collect()),
-            quotas: self.maybe(|it| it.several(|it| (it.entity(), it.settings(&RATES))).collect_map()),
+            quotas: self.maybe(|it| it.several(|it| (it.entity(), it.settings(&RATES))).collect()),
         }
     }
 }

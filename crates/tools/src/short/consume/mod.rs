@@ -9,7 +9,7 @@ use clap::Args;
 use raftsman_client::scan::{Cursor, Direction, ScanOptions, Status, statuses};
 use raftsman_client::{Client, ConsumerRecord, OffsetAt, Offsets, ResetTo};
 use raftsman_schemas::readable::FieldFilter;
-use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::position::{is_reversed, now_ms, plan, position};
 use super::{ClientArguments, LogRanges, find_partitions};
@@ -135,7 +135,7 @@ async fn offsets_at(
     let ResetTo::Shift(count) = position else {
         let (plan, beyond) = plan(client, ranges.ends.keys().cloned().collect(), position, &ranges.ends).await?;
         beyond.iter().for_each(|why| complain!("WARN {why}"));
-        return Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map());
+        return Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect());
     };
     let records = usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
     let mut offsets = Offsets::new();

@@ -6,7 +6,7 @@ use clap::Args;
 use raftsman_client::{Client, ClientError, ConfigChange, NewTopic, ResourceKind};
 use raftsman_queues::{Queue, default_dead_letter_topic, existing_topic, resource};
 use raftsman_settings::{group, node, topic};
-use raftsman_types::{CollectMap, ErrorCode};
+use raftsman_types::ErrorCode;
 
 use super::lookup::load;
 use super::topic_changes::{TopicChanges, job_settings};
@@ -110,8 +110,8 @@ impl Create {
     }
 
     fn topic(&self, name: String, settings: &[(&str, Option<String>)]) -> NewTopic {
-        let configs =
-            settings.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?))).collect_map();
+        let configs: BTreeMap<_, _> =
+            settings.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?))).collect();
         NewTopic { name, replication_factor: self.replication_factor, configs, ..NewTopic::default() }
     }
 }

@@ -1,13 +1,13 @@
 //! Makes the promotion of several mirror topics atomic: either all of them become writable, or none does. Cancelling
 //! the promotion of one topic cancels it for all.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use raftsman_metadata::{LinkState, Mirror, TopicImage, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, MirrorUpdate};
-use raftsman_types::{CollectMap, TopicId};
+use raftsman_types::TopicId;
 use rand::Rng;
 
 use super::change::LinkChange;
@@ -42,7 +42,7 @@ impl<'a> LinkChange<'a> {
         if !features::has_link_accounts(image) {
             return BTreeSet::new();
         }
-        let updates = updates.iter().map(|update| (TopicId(update.topic_id), *update)).collect_map();
+        let updates: BTreeMap<_, _> = updates.iter().map(|update| (TopicId(update.topic_id), *update)).collect();
         let mut incomplete = BTreeSet::new();
         for (topic, mirror) in image.mirrors_of(self.link.id) {
             if !updates.get(&topic.id).is_some_and(|update| can_complete_promotion(topic, mirror, update)) {

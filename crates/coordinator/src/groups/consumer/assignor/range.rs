@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use raftsman_types::{StableSort, Uuid};
+use raftsman_types::Uuid;
 
 use super::{Candidate, Partitions};
 
@@ -10,7 +10,7 @@ use super::{Candidate, Partitions};
 pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
     let count_of = |topic: &Uuid| counts.get(topic).map_or(0, |count| usize::try_from(*count).unwrap_or(0));
     let mut order: Vec<usize> = (0..members.len()).collect();
-    order.stable_sort_by_key(|position| {
+    order.sort_by_key(|position| {
         let member = &members[*position];
         (member.instance_id.is_none(), member.instance_id, member.id)
     });

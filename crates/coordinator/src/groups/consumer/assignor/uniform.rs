@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use raftsman_types::{StableSort, Uuid};
+use raftsman_types::Uuid;
 
 use super::racks::localize;
 use super::{Candidate, PartitionId, Partitions, ReplicaRacks, subscribers};
@@ -63,7 +63,7 @@ impl<'a> Distribution<'a> {
         let (least, extra) = (total / self.members.len(), total % self.members.len());
         let reached_in = |position: usize| self.members[position].reached_in;
         let mut order: Vec<usize> = (0..self.members.len()).collect();
-        order.stable_sort_by_key(|position| {
+        order.sort_by_key(|position| {
             let has = self.given[*position].len();
             let reached_in = reached_in(*position);
             let (keeps, gets) = if has > least { (reached_in, Duration::ZERO) } else { (Duration::ZERO, reached_in) };
@@ -78,7 +78,7 @@ impl<'a> Distribution<'a> {
                 taken.extend(self.given[*position].pop_last());
             }
         }
-        shares.stable_sort_by_key(|(position, _)| reached_in(*position));
+        shares.sort_by_key(|(position, _)| reached_in(*position));
         for (position, share) in shares {
             while self.given[position].len() < share {
                 let Some(place) = self.free.pop_first().or_else(|| taken.pop_first()) else { return };
@@ -94,7 +94,7 @@ impl<'a> Distribution<'a> {
         let subscribers = subscribers(self.members);
         let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
         let mut free: Vec<PartitionId> = std::mem::take(&mut self.free).into_iter().collect();
-        free.stable_sort_by_key(few_first);
+        free.sort_by_key(few_first);
         for of_topic in free.chunk_by(|one, next| one.0 == next.0) {
             let mut loads = self.loads(subscribers.get(&of_topic[0].0).map(Vec::as_slice).unwrap_or_default());
             for place in of_topic {

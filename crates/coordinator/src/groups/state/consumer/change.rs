@@ -10,7 +10,6 @@ use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupTargetAssignmentMetadataValue, TopicPartition, TopicPartitions,
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
-use raftsman_types::CollectMap;
 
 use super::{Current, Held, MemberState};
 use crate::groups::consumer_protocol::Partitions;
@@ -178,7 +177,7 @@ fn pattern(bytes: Bytes) -> Result<ConsumerGroupRegularExpressionValue, RecordEr
 fn target(bytes: Bytes) -> Result<Partitions, RecordError> {
     let value: ConsumerGroupTargetAssignmentMemberValue = read_versioned(bytes, "target assignment")?;
     let topics = value.topic_partitions.into_iter().filter(|topic| !topic.partitions.is_empty());
-    Ok(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect_map())
+    Ok(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect())
 }
 
 fn target_value(partitions: &Partitions) -> ConsumerGroupTargetAssignmentMemberValue {
@@ -217,9 +216,9 @@ fn held(topics: &[TopicPartitions], member_epoch: i32) -> Held {
         let epochs = topic.assignment_epochs.as_ref().filter(|epochs| epochs.len() == topic.partitions.len());
         let epoch = |position: usize| epochs.map_or(member_epoch, |epochs| epochs[position]);
         let partitions = topic.partitions.iter().enumerate().map(|(position, index)| (*index, epoch(position)));
-        (topic.topic_id, partitions.collect_map())
+        (topic.topic_id, partitions.collect())
     };
-    topics.iter().filter(|topic| !topic.partitions.is_empty()).map(topic).collect_map()
+    topics.iter().filter(|topic| !topic.partitions.is_empty()).map(topic).collect()
 }
 
 fn held_value(held: &Held) -> Vec<TopicPartitions> {

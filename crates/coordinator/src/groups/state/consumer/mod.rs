@@ -10,7 +10,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue,
 };
-use raftsman_types::{CollectMap, Uuid};
+use raftsman_types::Uuid;
 
 pub use self::change::{Change, ChangeKey};
 use super::members::{EpochRecord, Membership};
@@ -231,5 +231,5 @@ impl Current {
 
 /// The partitions without their epochs.
 pub(crate) fn partitions_of(held: &Held) -> Partitions {
-    held.iter().map(|(topic, partitions)| (*topic, partitions.keys().copied().collect())).collect_map()
+    held.iter().map(|(topic, partitions)| (*topic, partitions.keys().copied().collect())).collect()
 }

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,7 +9,6 @@ use raftsman_protocol::messages::share_group_records::{
     ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue, TopicPartition, TopicPartitions,
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
-use raftsman_types::CollectMap;
 
 use super::Assigned;
 use crate::groups::consumer_protocol::Partitions;
@@ -114,7 +114,7 @@ impl ShareChange {
                 let value: Option<ShareGroupTargetAssignmentMemberValue> = read(value)?;
                 let target = value.map(|value| {
                     let topics = value.topic_partitions.into_iter();
-                    Arc::new(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect_map())
+                    Arc::new(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect())
                 });
                 (key.group_id, ShareChange::Target(key.member_id.detached(), target))
             }
@@ -185,6 +185,7 @@ fn current_value(assigned: &Assigned) -> ShareGroupCurrentMemberAssignmentValue 
 
 fn assigned(value: ShareGroupCurrentMemberAssignmentValue) -> Assigned {
     let topics = value.assigned_partitions.into_iter();
-    let partitions = topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect_map();
+    let partitions: BTreeMap<_, _> =
+        topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect();
     Assigned { epoch: value.member_epoch, previous_epoch: value.previous_member_epoch, partitions }
 }

@@ -10,7 +10,6 @@ use raftsman_protocol::messages::streams_group_records::{
     StreamsGroupTopologyValue, TaskIds,
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
-use raftsman_types::CollectMap;
 
 use super::{Current, Held, Role, Task, Tasks, of_role};
 use crate::groups::state::consumer::MemberState;
@@ -164,7 +163,7 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
     let value: StreamsGroupCurrentMemberAssignmentValue = read_versioned(bytes, "current assignment")?;
     let held = |active: &[AssignedTaskIds], standby: &[AssignedTaskIds], warmup: &[AssignedTaskIds]| {
         let lists = [(Role::Active, active), (Role::Standby, standby), (Role::Warmup, warmup)];
-        lists.into_iter().flat_map(|(role, list)| held(role, list, value.member_epoch)).collect_map()
+        lists.into_iter().flat_map(|(role, list)| held(role, list, value.member_epoch)).collect()
     };
     let revoking = held(
         &value.active_tasks_pending_revocation,
