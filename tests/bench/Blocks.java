@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntSupplier;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -16,18 +17,21 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * Runs a workload with the default settings of Kafka's own clients. For each line of its input, it works for half a second, and prints
- * the operations per second. An operation that fails ends the program.
+ * the operations per second. An operation that fails ends the program. With a bulk topic, another producer writes to it meanwhile.
  */
 public final class Blocks {
     private static final long BLOCK_NS = 500_000_000L;
     private static final int RECORDS_PER_FLUSH = 4_000;
+    private static final int COMMITS_PER_WAIT = 100;
+    private static final int BULK_RECORD_BYTES = 1_000_000;
+    private static final long BULK_INTERVAL_NS = 10_000_000L;
     private static final byte[] VALUE = new byte[1000];
 
     private Blocks() {}
 
-    public static void main(String[] arguments) throws IOException {
-        if (arguments.length != 3) {
-            throw new IllegalArgumentException("Blocks records|transactions|commits BOOTSTRAP TOPIC");
+    public static void main(String[] arguments) throws IOException, InterruptedException {
+        if (arguments.length != 3 && arguments.length != 4) {
+            throw new IllegalArgumentException("Blocks WORKLOAD BOOTSTRAP TOPIC [BULK_TOPIC]");
         }
         System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "error");
         new Random(1).nextBytes(VALUE);
@@ -35,16 +39,23 @@ public final class Blocks {
             case "records" -> records(arguments[1], arguments[2]);
             case "transactions" -> transactions(arguments[1], arguments[2]);
             case "commits" -> commits(arguments[1], arguments[2]);
+            case "async-commits" -> asyncCommits(arguments[1], arguments[2]);
+            case "single-records" -> singleRecords(arguments[1], arguments[2]);
             default -> throw new IllegalArgumentException("unknown workload: " + arguments[0]);
         };
+        Runnable bulk = arguments.length == 4 ? bulk(arguments[1], arguments[3]) : () -> {};
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         while (input.readLine() != null) {
+            var beside = new Thread(bulk);
+            beside.start();
             long began = System.nanoTime();
             long operations = 0;
             while (System.nanoTime() - began < BLOCK_NS) {
                 operations += step.getAsInt();
             }
-            System.out.println(operations * 1e9 / (System.nanoTime() - began));
+            double rate = operations * 1e9 / (System.nanoTime() - began);
+            beside.join();
+            System.out.println(rate);
         }
         System.exit(0);
     }
@@ -54,15 +65,35 @@ public final class Blocks {
         var producer = producer(Map.of("bootstrap.servers", bootstrap));
         return () -> {
             for (int sent = 0; sent < RECORDS_PER_FLUSH; sent++) {
-                producer.send(new ProducerRecord<>(topic, VALUE), (written, error) -> {
-                    if (error != null) {
-                        error.printStackTrace();
-                        Runtime.getRuntime().halt(1);
-                    }
-                });
+                producer.send(new ProducerRecord<>(topic, VALUE), (written, error) -> exitOn(error));
             }
             producer.flush();
             return RECORDS_PER_FLUSH;
+        };
+    }
+
+    /** Writes a record and waits for its acknowledgement. */
+    private static IntSupplier singleRecords(String bootstrap, String topic) {
+        var producer = producer(Map.of("bootstrap.servers", bootstrap));
+        return () -> {
+            producer.send(new ProducerRecord<>(topic, VALUE), (written, error) -> exitOn(error));
+            producer.flush();
+            return 1;
+        };
+    }
+
+    /** Writes large records at a fixed rate for the time of one block. */
+    private static Runnable bulk(String bootstrap, String topic) {
+        var producer = producer(Map.of("bootstrap.servers", bootstrap));
+        int partitions = producer.partitionsFor(topic).size();
+        byte[] value = new byte[BULK_RECORD_BYTES];
+        return () -> {
+            long began = System.nanoTime();
+            for (int sent = 0; sent * BULK_INTERVAL_NS < BLOCK_NS; sent++) {
+                LockSupport.parkNanos(began + sent * BULK_INTERVAL_NS - System.nanoTime());
+                producer.send(new ProducerRecord<>(topic, sent % partitions, null, value), (written, error) -> exitOn(error));
+            }
+            producer.flush();
         };
     }
 
@@ -83,14 +114,40 @@ public final class Blocks {
 
     /** Commits an offset and waits for the response. */
     private static IntSupplier commits(String bootstrap, String topic) {
-        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", "blocks", "enable.auto.commit", false);
-        var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         var partition = new TopicPartition(topic, 0);
-        consumer.assign(List.of(partition));
+        var consumer = consumer(bootstrap, partition);
         return () -> {
             consumer.commitSync(Map.of(partition, new OffsetAndMetadata(0)));
             return 1;
         };
+    }
+
+    /** Commits offsets without waiting. The last commit is synchronous, and its response follows those of the others. */
+    private static IntSupplier asyncCommits(String bootstrap, String topic) {
+        var partition = new TopicPartition(topic, 0);
+        var consumer = consumer(bootstrap, partition);
+        var offsets = Map.of(partition, new OffsetAndMetadata(0));
+        return () -> {
+            for (int sent = 1; sent < COMMITS_PER_WAIT; sent++) {
+                consumer.commitAsync(offsets, (committed, error) -> exitOn(error));
+            }
+            consumer.commitSync(offsets);
+            return COMMITS_PER_WAIT;
+        };
+    }
+
+    private static void exitOn(Exception error) {
+        if (error != null) {
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        }
+    }
+
+    private static KafkaConsumer<byte[], byte[]> consumer(String bootstrap, TopicPartition partition) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", "blocks", "enable.auto.commit", false);
+        var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        consumer.assign(List.of(partition));
+        return consumer;
     }
 
     private static KafkaProducer<byte[], byte[]> producer(Map<String, Object> settings) {

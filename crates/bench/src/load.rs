@@ -36,8 +36,13 @@ impl BulkLoad<'_> {
 
     /// Writes large batches, and reads them back.
     pub fn write_and_read(&self) -> Result<[Cost; 2]> {
+        Ok([self.write_large_batches()?, self.read()?])
+    }
+
+    /// Reads from the start.
+    pub fn read(&self) -> Result<Cost> {
         // By default, librdkafka pauses for a second whenever the broker has filled its queue.
-        Ok([self.write_large_batches()?, self.run(python("bench/consume.py"), &["fetch.queue.backoff.ms=10"])?.0])
+        Ok(self.run(python("bench/consume.py"), &["fetch.queue.backoff.ms=10"])?.0)
     }
 
     pub fn read_with_defaults(&self) -> Result<Cost> {

@@ -6,6 +6,7 @@
 //! Clients and brokers share the cores of this machine, so the brokers' CPU time for a given amount
 //! of work says more than throughput.
 
+mod backlog;
 mod balance;
 mod brokers;
 mod connection;
@@ -117,6 +118,15 @@ enum Alone {
         /// The value of log.durability
         #[arg(long, default_value = "flushed", value_parser = ["flushed", "written"])]
         durability: String,
+    },
+    /// CPU of reading a backlog from the disk, the page cache and with TLS, next to another binary and Apache Kafka
+    Backlog {
+        other: PathBuf,
+        /// The number of records, which have 1 KiB each
+        #[arg(long, default_value_t = 2_000_000, value_parser = value_parser!(u64).range(100_000..))]
+        records: u64,
+        #[arg(long, default_value_t = 3, value_parser = count().range(1..))]
+        rounds: usize,
     },
     /// CPU that the kernel alone needs to store and to serve a gigabyte
     Floor,
@@ -248,6 +258,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Tail { other } => tail::run(&other),
         Alone::SlowSync(options) => slow_sync::run(&options),
         Alone::Trickle { other, durability } => trickle::run(&other, &durability),
+        Alone::Backlog { other, records, rounds } => backlog::run(&other, records, rounds),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::NetworkFaults(options) => network_faults::run(&options),

@@ -23,3 +23,14 @@ pub fn forget(path: &Path) -> Result {
     file.sync_data()?;
     Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
 }
+
+/// Does the same with the segments in a replica's directory.
+pub fn forget_segments(directory: &Path) -> Result {
+    for file in fs::read_dir(directory)? {
+        let path = file?.path();
+        if path.extension().is_some_and(|extension| extension == "log") {
+            forget(&path)?;
+        }
+    }
+    Ok(())
+}

@@ -15,6 +15,8 @@ use crate::report::{Result, figure, median, quartiles};
 use crate::setup::create_topic;
 
 const TOPIC: &str = "slow-sync";
+const BULK_TOPIC: &str = "slow-sync-bulk";
+const BULK_PARTITIONS: usize = 4;
 const BLOCKS: usize = 20;
 const WARM_UP_BLOCKS: usize = 8;
 const KAFKA_WARM_UP_BLOCKS: usize = 40;
@@ -30,9 +32,12 @@ pub struct Options {
     /// Also measure Apache Kafka, in the workloads with one node
     #[arg(long)]
     kafka: bool,
-    /// The value of log.durability, which Kafka ignores
-    #[arg(long, default_value = "flushed", value_parser = ["flushed", "written"])]
-    durability: String,
+    /// The value of log.durability, which Kafka ignores. Several values, separated by commas, run in turns
+    #[arg(long, value_delimiter = ',', default_value = "flushed", value_parser = ["flushed", "written"])]
+    durability: Vec<String>,
+    /// Let another producer write 100 MB/s in large batches to another topic during each block
+    #[arg(long)]
+    beside_bulk: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -47,6 +52,10 @@ enum Workload {
     LibrdkafkaTransactions,
     /// Synchronous offset commits of one consumer
     Commits,
+    /// Asynchronous offset commits of one consumer
+    AsyncCommits,
+    /// Records of 1,000 bytes, each of which waits for the acknowledgement of the previous one
+    SingleRecords,
 }
 
 impl Workload {
@@ -58,19 +67,24 @@ impl Workload {
             Workload::Transactions => ("transactions", 1, 3),
             Workload::LibrdkafkaTransactions => ("librdkafka's transactions", 1, 3),
             Workload::Commits => ("commits", 1, 1),
+            Workload::AsyncCommits => ("async-commits", 1, 1),
+            Workload::SingleRecords => ("single-records", 1, 1),
         }
     }
 
-    fn client(self, bootstrap: &str) -> Result<Command> {
+    fn client(self, bootstrap: &str, beside_bulk: bool) -> Result<Command> {
         let (name, _, partitions) = self.parameters();
         let mut command;
         if let Workload::LibrdkafkaTransactions = self {
+            if beside_bulk {
+                return Err("--beside-bulk needs a Java workload: name the workloads to run".into());
+            }
             Need::Python.provide()?;
             command = python("bench/transactions.py");
             command.args([bootstrap, TOPIC, &partitions.to_string()]);
         } else {
             command = java("bench", "Blocks", "-Xmx256m")?;
-            command.args([name, bootstrap, TOPIC]);
+            command.args([name, bootstrap, TOPIC]).args(beside_bulk.then_some(BULK_TOPIC));
         }
         Ok(command)
     }
@@ -78,7 +92,7 @@ impl Workload {
 
 /// One cluster and its client.
 struct Side {
-    name: &'static str,
+    name: String,
     client: Dialogue,
     rates: Vec<f64>,
     operations: f64,
@@ -92,12 +106,12 @@ struct Setup<'a> {
     workload: Workload,
     /// The shared library that delays the syncs.
     library: &'a Path,
-    durability: &'a str,
+    beside_bulk: bool,
 }
 
 impl Side {
-    fn start(name: &'static str, program: &Path, setup: Setup<'_>, warm_up: usize) -> Result<Side> {
-        let Setup { workload, library, durability } = setup;
+    fn start(name: String, program: &Path, durability: &str, setup: Setup<'_>, warm_up: usize) -> Result<Side> {
+        let Setup { workload, library, beside_bulk } = setup;
         let (_, nodes, partitions) = workload.parameters();
         let mut cluster = ProcessCluster::prepare(&ClusterOptions::for_java_clients(nodes, Some(program)));
         let library = library.display().to_string();
@@ -111,7 +125,10 @@ impl Side {
             return Err(format!("the syncs of {} cannot be delayed: use a dynamic build", program.display()).into());
         }
         create_topic(&cluster, TOPIC, partitions, nodes)?;
-        let mut client = Dialogue::start(workload.client(&cluster.bootstrap_servers())?)?;
+        if beside_bulk {
+            create_topic(&cluster, BULK_TOPIC, BULK_PARTITIONS, nodes)?;
+        }
+        let mut client = Dialogue::start(workload.client(&cluster.bootstrap_servers(), beside_bulk)?)?;
         for _ in 0..warm_up {
             client.ask::<1>()?;
         }
@@ -136,17 +153,21 @@ pub fn run(options: &Options) -> Result {
     compile.args(["-O2", "-Wall", "-shared", "-fPIC", &format!("-DSYNC_DELAY_US={}", options.sync_delay_us), "-o"]);
     execute(compile.arg(&library).arg(repository().join("tests/bench/slow_sync.c")))?;
     println!(
-        "  operations per second, at CPU time each; this build's relative rate: median (quartiles) of {BLOCKS} blocks"
+        "  operations per second, at CPU time each; the first row's relative rate: median (quartiles) of {BLOCKS} blocks"
     );
     let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
     for &workload in workloads {
         let (mode, nodes, _) = workload.parameters();
-        let setup = Setup { workload, library: &library, durability: &options.durability };
-        let start = |name, program: &Path, warm_up| Side::start(name, program, setup, warm_up);
-        let mut sides =
-            vec![start("this build", &raftsman_binary(), WARM_UP_BLOCKS)?, start("other", &other, WARM_UP_BLOCKS)?];
+        let setup = Setup { workload, library: &library, beside_bulk: options.beside_bulk };
+        let mut sides = Vec::new();
+        for (name, program) in [("this build", &raftsman_binary()), ("other", &other)] {
+            for durability in &options.durability {
+                sides.push(Side::start(format!("{name}, {durability}"), program, durability, setup, WARM_UP_BLOCKS)?);
+            }
+        }
         if options.kafka && nodes == 1 {
-            sides.push(start("Apache Kafka", &apache_kafka()?, KAFKA_WARM_UP_BLOCKS)?);
+            let name = "Apache Kafka".to_owned();
+            sides.push(Side::start(name, &apache_kafka()?, "written", setup, KAFKA_WARM_UP_BLOCKS)?);
         }
         for _ in 0..BLOCKS {
             sides.iter_mut().try_for_each(Side::run_block)?;

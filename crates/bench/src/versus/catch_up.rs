@@ -1,7 +1,6 @@
 //! The everyday load's latency while gigabytes of another topic are read from the disk: by a
 //! consumer, and by a broker that was killed before they were written.
 
-use std::fs;
 use std::time::Instant;
 
 use raftsman_testkit::Need;
@@ -12,7 +11,7 @@ use super::turn::Turn;
 use crate::load::BulkLoad;
 use crate::meter::sync_and_count_disk_bytes;
 use crate::report::Result;
-use crate::scratch::forget;
+use crate::scratch::forget_segments;
 use crate::setup::{create_topic, wait_until_in_sync};
 
 const BACKLOG: &str = "backlog";
@@ -67,12 +66,7 @@ fn write_to_the_disk(backlog: &BulkLoad) -> Result {
     sync_and_count_disk_bytes(nodes[0].directory())?;
     for node in nodes {
         for partition in 0..BACKLOG_PARTITIONS {
-            for file in fs::read_dir(node.data().join(format!("{BACKLOG}-{partition}")))? {
-                let path = file?.path();
-                if path.extension().is_some_and(|extension| extension == "log") {
-                    forget(&path)?;
-                }
-            }
+            forget_segments(&node.data().join(format!("{BACKLOG}-{partition}")))?;
         }
     }
     Ok(())
