@@ -118,7 +118,7 @@ pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit, PendingCommit};
 pub use log::{
-    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
+    AppendInfo, DeletedSegments, GroupFlush, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
     PreviousShutdown, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub,
     SegmentSpan, SegmentTime, TimestampLookup, Transfer,
 };

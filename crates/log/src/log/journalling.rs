@@ -6,7 +6,6 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::Log;
 use crate::error::{LogError, StorageError};
-use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
 /// The maximum number of unflushed bytes with which a log uses the journal. With more, it syncs the segment instead.
@@ -15,13 +14,13 @@ use crate::journal::{Journal, JournalCommit};
 /// flight by default.
 pub(super) const MAX_JOURNALLED_BYTES: u64 = 80 << 10;
 
-/// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
+/// How a log takes part in a group commit.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "a ticket is short-lived, and a box would cost each flush an allocation")]
-pub enum GroupTicket {
+pub enum GroupFlush {
     /// The batches are queued in the journal. Call [`Journal::commit`], then [`Log::complete_journalled`].
     Journal(JournalTicket),
-    Files(FlushTicket),
+    /// The log has to sync its own files. Call [`Log::begin_flush`].
+    Files,
 }
 
 /// A pending flush through the journal. Holds the offset up to which the log will be durable after the journal's
@@ -52,19 +51,23 @@ impl Log {
         self.last_journal_ticket.filter(|last| last.generation == self.generation && last.upto > self.flushed_offset)
     }
 
-    /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
-    /// segment fsync. The segment is synced later, after the journal has switched files ([`Journal::turn`]).
-    pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
-        if self.offline.is_none() && self.has_only_batches_to_flush() {
+    /// Queues the new batches in the journal, if they are few and nothing else needs a sync. The segment is synced later,
+    /// after the journal has switched files ([`Journal::turn`]). Returns `None` if there is nothing to flush or the log
+    /// is offline.
+    pub fn begin_group_flush(&mut self) -> Option<GroupFlush> {
+        if self.offline.is_some() {
+            return None;
+        }
+        if self.has_only_batches_to_flush() {
             if self.flushed_offset >= self.log_end_offset {
                 return None;
             }
             if let Some(ticket) = self.add_to_journal() {
                 self.last_journal_ticket = Some(ticket);
-                return Some(GroupTicket::Journal(ticket));
+                return Some(GroupFlush::Journal(ticket));
             }
         }
-        self.begin_flush().map(GroupTicket::Files)
+        Some(GroupFlush::Files)
     }
 
     /// Returns whether batches are the only unflushed state. Only then can a flush use the journal, because a replay

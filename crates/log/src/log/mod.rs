@@ -42,7 +42,7 @@ pub(crate) use partition_files::{
 pub(crate) use start_marker::restore_topic_id;
 
 pub use append::AppendInfo;
-pub use journalling::{GroupTicket, JournalTicket};
+pub use journalling::{GroupFlush, JournalTicket};
 pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use reading::{ReadData, Transfer};
 pub use recovery::Recovery;

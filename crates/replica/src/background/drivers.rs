@@ -9,7 +9,7 @@ use raftsman_net::runtime::boxed;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, remote, write_behind};
+use super::{cleaner, housekeeping, remote, segment_flusher, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
@@ -96,6 +96,7 @@ impl Drivers for Threads {
             thread.spawn(move || drive(&core, &directory, &inner)).map(|thread| threads.push(thread))
         };
         spawn("flusher", |core, directory, _| flusher::drive(core, directory))?;
+        spawn("segment-flusher", |core, directory, _| segment_flusher::drive(core, directory))?;
         spawn("write-behind", |core, directory, inner| write_behind::drive(core, directory, inner))?;
         spawn("log-scrubber", |core, directory, inner| scrub::periodic::drive(core, directory, inner))
     }

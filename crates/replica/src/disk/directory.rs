@@ -44,6 +44,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// Access to the directory's own files, such as checkpoints and the journal, but not to the files of partitions.
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<O::Replica>>,
+    /// The replicas from `flushes` that cannot use the journal.
+    pub segment_flushes: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
     /// Blocks the release of journal space. Held while the broker closes the replicas of a deleted topic. Those
@@ -94,6 +96,7 @@ impl<O: DirectoryOwner> Directory<O> {
             had_meta_properties: files.has_meta_properties().unwrap_or(true),
             files,
             flushes: FlushQueue::default(),
+            segment_flushes: FlushQueue::default(),
             writers: Writers::new(owner.config().io_threads),
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),

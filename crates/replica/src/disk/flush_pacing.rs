@@ -1,7 +1,7 @@
 //! Decides when a log directory's next group commit may begin.
 //!
 //! Normally it begins when the previous one has ended. On a disk with slow syncs, a request would then wait for up to
-//! two syncs: the one that is running, and its own. Group commits that only write to the journal therefore overlap on
+//! two syncs: the one that is running, and its own. Commits of the journal therefore overlap on
 //! such a disk. A fast disk is better off with fewer and larger ones.
 //!
 //! Overlapping writes only help if the disk works on them concurrently. On one that queues them, such as a hard disk or

@@ -29,12 +29,26 @@ pub(crate) struct DiskWatch {
     writes: DiskWrites,
 }
 
+/// The kinds of group commit. They run concurrently, so the progress of one must not hide that the other is blocked.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum FlushKind {
+    Journal,
+    Segments,
+}
+
+/// The running group commits of one kind.
+#[derive(Debug, Default)]
+struct RunningFlushes {
+    count: usize,
+    /// When they last made progress, or `None` if there is none. Overlapping commits of the journal end in order, so the
+    /// progress of a later one does not hide a blocked write.
+    waits_since: Option<MonotonicTime>,
+}
+
 #[derive(Debug, Default)]
 struct WatchState {
-    /// When the running flushes last made progress, or `None` if there is none. Overlapping flushes first wait for the
-    /// journal writes of the earlier ones, so the progress of a later flush does not hide a blocked write.
-    waits_since: Option<MonotonicTime>,
-    running_flushes: usize,
+    journal: RunningFlushes,
+    segments: RunningFlushes,
     /// When the oldest blocked write began, while there is one.
     stuck_since: Option<MonotonicTime>,
     checked_at: Option<MonotonicTime>,
@@ -52,6 +66,18 @@ struct WatchState {
 }
 
 impl WatchState {
+    fn flushes(&mut self, kind: FlushKind) -> &mut RunningFlushes {
+        match kind {
+            FlushKind::Journal => &mut self.journal,
+            FlushKind::Segments => &mut self.segments,
+        }
+    }
+
+    /// When the longest current wait of a group commit began.
+    fn waits_since(&self) -> Option<MonotonicTime> {
+        [self.journal.waits_since, self.segments.waits_since].into_iter().flatten().min()
+    }
+
     /// Returns how long an operation that began at `since` has taken. If this process was paused meanwhile, only the
     /// time after the pause counts.
     fn waited(&self, since: MonotonicTime, now: MonotonicTime) -> Duration {
@@ -76,16 +102,17 @@ impl DiskWatch {
         self.writes.is_stuck()
     }
 
-    pub fn on_flush_start(&self, now: MonotonicTime) {
+    pub fn on_flush_start(&self, kind: FlushKind, now: MonotonicTime) {
         let mut state = self.state.lock();
-        state.running_flushes += 1;
-        state.waits_since.get_or_insert(now);
+        let flushes = state.flushes(kind);
+        flushes.count += 1;
+        flushes.waits_since.get_or_insert(now);
     }
 
     /// Records that one step of the flush is done.
-    pub fn record_progress(&self, now: MonotonicTime) {
+    pub fn record_progress(&self, kind: FlushKind, now: MonotonicTime) {
         let mut state = self.state.lock();
-        let Some(since) = state.waits_since.replace(now) else { return };
+        let Some(since) = state.flushes(kind).waits_since.replace(now) else { return };
         self.notice_gap(&mut state, now);
         let took = state.waited(since, now);
         if took >= self.max_wait {
@@ -93,12 +120,13 @@ impl DiskWatch {
         }
     }
 
-    pub fn on_flush_end(&self, now: MonotonicTime) {
-        self.record_progress(now);
+    pub fn on_flush_end(&self, kind: FlushKind, now: MonotonicTime) {
+        self.record_progress(kind, now);
         let mut state = self.state.lock();
-        state.running_flushes -= 1;
-        if state.running_flushes == 0 {
-            state.waits_since = None;
+        let flushes = state.flushes(kind);
+        flushes.count -= 1;
+        if flushes.count == 0 {
+            flushes.waits_since = None;
         }
     }
 
@@ -127,7 +155,7 @@ impl DiskWatch {
     /// is the longest current wait on the directory's I/O threads.
     pub fn is_hung(&self, now: MonotonicTime, longest_call: Duration) -> bool {
         let state = self.state.lock();
-        let waiting = [state.waits_since, state.checkpoint_since, state.stuck_since].into_iter().flatten();
+        let waiting = [state.waits_since(), state.checkpoint_since, state.stuck_since].into_iter().flatten();
         waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.max_wait * HUNG_FACTOR
     }
 
@@ -149,7 +177,7 @@ impl DiskWatch {
         let mut state = self.state.lock();
         self.notice_gap(&mut state, now);
         state.checked_at = Some(now);
-        let waited = state.waits_since.map_or(Duration::ZERO, |since| state.waited(since, now));
+        let waited = state.waits_since().map_or(Duration::ZERO, |since| state.waited(since, now));
         let oldest_write = self.writes.oldest();
         let written_for = oldest_write.map_or(Duration::ZERO, |since| state.waited(since, now));
         let write_is_stuck = written_for >= self.max_wait;
@@ -183,6 +211,7 @@ impl DiskWatch {
 
 #[cfg(test)]
 mod tests {
+    use super::FlushKind::{Journal, Segments};
     use super::*;
 
     const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -203,14 +232,14 @@ mod tests {
     #[test]
     fn one_long_step_is_a_stall_and_many_short_ones_are_not() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.on_flush_start(at(0));
+        watch.on_flush_start(Journal, at(0));
         for step in 1..10 {
             assert!(!is_stalled(&watch, step * 1500));
-            watch.record_progress(at(step * 1500));
+            watch.record_progress(Journal, at(step * 1500));
         }
-        watch.on_flush_end(at(15_000));
+        watch.on_flush_end(Journal, at(15_000));
         assert!(!is_stalled(&watch, 100_000), "it has nothing to do");
-        watch.on_flush_start(at(100_000));
+        watch.on_flush_start(Journal, at(100_000));
         assert!(!is_stalled(&watch, 101_999));
         assert!(is_stalled(&watch, 102_000));
     }
@@ -218,15 +247,29 @@ mod tests {
     #[test]
     fn the_start_of_an_overlapping_flush_is_no_progress_and_its_end_is_awaited() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.on_flush_start(at(0));
-        watch.on_flush_start(at(1500));
+        watch.on_flush_start(Journal, at(0));
+        watch.on_flush_start(Journal, at(1500));
         assert!(is_stalled(&watch, 2000));
 
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.on_flush_start(at(0));
-        watch.on_flush_start(at(1));
-        watch.on_flush_end(at(2));
+        watch.on_flush_start(Journal, at(0));
+        watch.on_flush_start(Journal, at(1));
+        watch.on_flush_end(Journal, at(2));
         assert!(is_stalled(&watch, 2002));
+    }
+
+    #[test]
+    fn one_kind_of_flush_does_not_hide_that_the_other_is_blocked() {
+        for (blocked, working) in [(Segments, Journal), (Journal, Segments)] {
+            let watch = DiskWatch::new(WAIT_TIMEOUT);
+            watch.on_flush_start(blocked, at(0));
+            for ms in (0..10_000).step_by(500) {
+                watch.on_flush_start(working, at(ms));
+                watch.on_flush_end(working, at(ms));
+                assert_eq!(watch.is_stalled(at(ms), Path::new("data")), ms >= 2000);
+            }
+            assert!(watch.is_hung(at(10_000), Duration::ZERO));
+        }
     }
 
     #[test]
@@ -250,18 +293,18 @@ mod tests {
     #[test]
     fn a_disk_is_trusted_again_after_working_for_as_long_as_it_stalled() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.on_flush_start(at(0));
+        watch.on_flush_start(Journal, at(0));
         assert!(is_stalled(&watch, 4900));
-        watch.on_flush_end(at(5000));
+        watch.on_flush_end(Journal, at(5000));
         assert!(is_stalled(&watch, 5000), "it has to work normally first");
-        watch.on_flush_start(at(6000));
-        watch.on_flush_end(at(6100));
+        watch.on_flush_start(Journal, at(6000));
+        watch.on_flush_end(Journal, at(6100));
         assert!(is_stalled(&watch, 9999));
         assert!(!is_stalled(&watch, 10_000));
         assert!(!is_stalled(&watch, 20_000));
-        watch.on_flush_start(at(20_000));
+        watch.on_flush_start(Journal, at(20_000));
         assert!(is_stalled(&watch, 119_900));
-        watch.on_flush_end(at(120_000));
+        watch.on_flush_end(Journal, at(120_000));
         assert!(is_stalled(&watch, 149_999));
         assert!(!is_stalled(&watch, 150_000), "the time after a long stall is limited");
     }
@@ -270,7 +313,7 @@ mod tests {
     fn a_disk_is_hung_long_after_it_has_stalled() {
         let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms), Duration::ZERO));
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.on_flush_start(at(0));
+        watch.on_flush_start(Journal, at(0));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(true, false), (true, true)]);
         assert!(DiskWatch::new(WAIT_TIMEOUT).is_hung(at(0), HUNG_FACTOR * WAIT_TIMEOUT));
 
@@ -285,15 +328,15 @@ mod tests {
     fn a_pause_of_the_process_does_not_count_as_a_stalled_disk() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
         assert!(!is_stalled(&watch, 100));
-        watch.on_flush_start(at(110));
+        watch.on_flush_start(Journal, at(110));
         let write = watch.begin_write(at(110));
         // The process is paused until 9000 ms. The flush and the write complete when it resumes, before the next stall
         // check.
-        watch.on_flush_end(at(9000));
+        watch.on_flush_end(Journal, at(9000));
         drop(write);
         assert!(!watch.is_stalled(at(9001), Path::new("data")));
         // The process is paused again, until 20,000 ms, but this time the disk stays blocked afterwards.
-        watch.on_flush_start(at(9100));
+        watch.on_flush_start(Journal, at(9100));
         let _write = watch.begin_write(at(9100));
         assert!(!watch.is_stalled(at(20_000), Path::new("data")));
         assert!(!watch.is_write_stuck());

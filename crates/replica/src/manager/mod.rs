@@ -427,6 +427,7 @@ impl Replicas {
         self.core.scrubber.stop();
         for directory in self.directories.iter() {
             directory.flushes.stop();
+            directory.segment_flushes.stop();
             directory.turns.stop();
         }
     }

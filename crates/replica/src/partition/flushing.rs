@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use parking_lot::MutexGuard;
 use raftsman_log::dir::CheckpointEntry;
-use raftsman_log::{FlushTicket, GroupTicket, JournalCommit, JournalTicket, Log, LogError};
+use raftsman_log::{FlushTicket, GroupFlush, JournalCommit, JournalTicket, Log, LogError};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
@@ -107,25 +107,45 @@ impl Partition {
         self.update_durable_log_start(&mut state);
     }
 
-    /// Begins this log's part of a group commit in `directory`. Returns a ticket that covers all records appended so
-    /// far, and whether acks depend on the flush.
-    pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(GroupTicket, bool)> {
-        let mut state = self.state.lock();
-        self.flush_queued.store(false, Ordering::Release);
-        if !Arc::ptr_eq(self.directory(), directory) {
-            // The replica has moved to another log directory since it was queued, so queue the flush there.
-            drop(state);
-            self.queue_flush();
-            return None;
-        }
-        match (state.availability == Availability::Online, &state.role) {
-            (false, _) => None,
+    /// Begins this log's part of a group commit in `directory`, and returns whether acks depend on it. After
+    /// [`GroupFlush::Files`], the replica still counts as queued, and the caller must pass it on for a
+    /// [segment flush](Self::begin_segment_flush).
+    pub fn begin_group_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(GroupFlush, bool)> {
+        let mut state = self.lock_for_flush(directory)?;
+        let flush = match state.role {
             // A future replica (whose role is `Idle`) flushes its own files instead of using the journal. A journal
             // rotation flushes only current replicas, so it would discard a future replica's entries without flushing
             // them.
-            (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
-            (true, _) => Some((state.log.begin_group_flush()?, state.is_flush_awaited())),
+            Role::Idle => Some(GroupFlush::Files),
+            _ => state.log.begin_group_flush(),
+        };
+        if !matches!(flush, Some(GroupFlush::Files)) {
+            self.flush_queued.store(false, Ordering::Release);
         }
+        Some((flush?, state.is_flush_awaited()))
+    }
+
+    /// Returns a ticket for the log's own files that covers all records appended so far, and whether acks depend on it.
+    pub fn begin_segment_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(FlushTicket, bool)> {
+        let mut state = self.lock_for_flush(directory)?;
+        self.flush_queued.store(false, Ordering::Release);
+        Some((state.log.begin_flush()?, !matches!(state.role, Role::Idle) && state.is_flush_awaited()))
+    }
+
+    /// Locks a replica that was taken from a flush queue of `directory`. If it is not online there, it stops counting as
+    /// queued in that directory, and the result is `None`.
+    fn lock_for_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<MutexGuard<'_, ReplicaState>> {
+        let state = self.state.lock();
+        let has_moved = !Arc::ptr_eq(self.directory(), directory);
+        if !has_moved && state.availability == Availability::Online {
+            return Some(state);
+        }
+        self.flush_queued.store(false, Ordering::Release);
+        drop(state);
+        if has_moved {
+            self.queue_flush();
+        }
+        None
     }
 
     /// Begins a flush of the log's own files, after which the log no longer depends on the journal

@@ -5,8 +5,8 @@
 //! [`SteppedReplicas`] calls these methods in place of the background threads and tasks, one at a time and in any
 //! order:
 //!
-//! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
-//!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
+//! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flush
+//!   threads, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
 //! - [`write_behind`](SteppedReplicas::write_behind) replaces the thread that empties the journal;
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
 //!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
@@ -42,7 +42,6 @@ pub(crate) use self::repair::ManualDrivers;
 pub use self::repair::RepairRequest;
 use self::repair::RepairRequests;
 use crate::background::cleaner::Cleaner;
-use crate::background::flusher::FlushRound;
 use crate::background::housekeeping::Housekeeping;
 use crate::background::write_behind::WriteBehind;
 use crate::partition::isr_queue::IsrBatch;
@@ -275,22 +274,6 @@ impl SteppedReplicas {
     /// Whether there is work for which the housekeeping thread would wake immediately.
     pub fn is_urgent(&self) -> bool {
         self.manager.core().housekeeping.is_urgent()
-    }
-
-    /// Starts one group commit for each log directory that has something to flush. As the flush threads do, start
-    /// the next ones only when each running [`Flush`] is complete or [allows an overlap](Flush::allows_overlap).
-    pub fn begin_flush(&self) -> Vec<Flush> {
-        let mut flushes = Vec::new();
-        for (index, directory) in self.manager.inner.directories.iter().enumerate() {
-            let dirty = directory.flushes.take();
-            if !dirty.is_empty() && !directory.is_offline() {
-                flushes.push(Flush {
-                    directory: index,
-                    round: FlushRound::begin(self.manager.core(), directory, dirty.into_iter()),
-                });
-            }
-        }
-        flushes
     }
 
     /// Takes the next step of each journal rotation that is due or in progress. A rotation empties the journal by

@@ -49,8 +49,10 @@ impl ReplicaManager {
     fn reopen_directory(&self, paused: &Directory) -> bool {
         let inner = &self.inner;
         let directory = paused.path.display();
-        paused.flushes.stop();
-        drop(paused.flushes.take());
+        for queue in [&paused.flushes, &paused.segment_flushes] {
+            queue.stop();
+            drop(queue.take());
+        }
         paused.turns.stop();
         paused.writers.join();
         // A move may have renamed a replica just before the pause.

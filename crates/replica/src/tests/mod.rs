@@ -27,6 +27,7 @@ mod replication;
 mod restored;
 mod returning;
 mod running_directories;
+mod segment_flushes;
 mod set_aside;
 mod stale_metadata;
 mod suspended_deletion;

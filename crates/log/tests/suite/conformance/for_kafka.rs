@@ -9,7 +9,7 @@ use raftsman_log::dir::{CleanShutdown, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::raw::time_index_entries;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
-use raftsman_log::{GroupTicket, LogConfig};
+use raftsman_log::{GroupFlush, LogConfig};
 use raftsman_types::{BrokerEpoch, BrokerId, Offset, TopicIdPartition, TopicPartition};
 
 use super::rig::{NOW, Rig, TOPIC_ID, batch, small_segments};
@@ -59,7 +59,7 @@ fn killed() -> Rig {
     rig.log.flush(NOW).unwrap();
     assert!(files.sync_volume());
     rig.append_batches(1, 2);
-    assert!(matches!(rig.log.begin_group_flush(), Some(GroupTicket::Journal(_))));
+    assert!(matches!(rig.log.begin_group_flush(), Some(GroupFlush::Journal(_))));
     files.journal().commit().unwrap();
     rig.fs.crash();
     rig

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
-use raftsman_log::{GroupTicket, Log, LogConfig, LogError, PendingCommit};
+use raftsman_log::{GroupFlush, Log, LogConfig, LogError, PendingCommit};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::compaction::{compacted, keyed, limits, pass};
@@ -39,7 +39,7 @@ struct Replica {
 }
 
 /// A group commit that has begun.
-type Round = (Vec<Option<GroupTicket>>, PendingCommit);
+type Round = (Vec<Option<GroupFlush>>, PendingCommit);
 
 struct World {
     fs: MemoryFs,
@@ -157,14 +157,11 @@ impl World {
         let commit = self.files.journal().finish_commit(commit)?;
         for (replica, ticket) in self.replicas.iter_mut().zip(tickets) {
             replica.flushed.end = match ticket {
-                Some(GroupTicket::Journal(ticket)) => {
+                Some(GroupFlush::Journal(ticket)) => {
                     self.journalled_flushes += 1;
                     replica.log.complete_journalled(ticket, &commit)?
                 }
-                Some(GroupTicket::Files(ticket)) => {
-                    let _kept = ticket.sync();
-                    replica.log.complete_flush(ticket)?
-                }
+                Some(GroupFlush::Files) => replica.log.flush(NOW)?,
                 None => replica.log.flushed_offset(),
             };
         }
@@ -367,7 +364,7 @@ fn a_large_append_is_written_only_to_its_segment() {
     let log = &mut world.replicas[1].log;
     log.set_config(LogConfig::default());
     log.append_as_leader(keyed(&[("large", Some(&"v".repeat(80 << 10)))]), LeaderEpoch(0), NOW).expect("appended");
-    assert!(matches!(log.begin_group_flush(), Some(GroupTicket::Files(_))));
+    assert!(matches!(log.begin_group_flush(), Some(GroupFlush::Files)));
 }
 
 #[test]
@@ -451,7 +448,7 @@ fn flushes_go_through_the_journal_on_a_real_disk() {
         log.flush(NOW).expect("flushed");
         log.append_as_leader(keyed(&[(value, Some(value))]), LeaderEpoch(0), NOW).expect("appended");
     }
-    assert!(matches!(log.begin_group_flush(), Some(GroupTicket::Journal(_))));
+    assert!(matches!(log.begin_group_flush(), Some(GroupFlush::Journal(_))));
     files.journal().commit().expect("written");
     drop((log, files));
     let files = open();

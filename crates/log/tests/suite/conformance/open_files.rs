@@ -6,7 +6,7 @@ use std::sync::Arc;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, FileSystem};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
-use raftsman_log::{AppendError, GroupTicket, Log, LogConfig, LogError, OpenFiles};
+use raftsman_log::{AppendError, GroupFlush, Log, LogConfig, LogError, OpenFiles};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::rig::{NOW, Rig, TOPIC_ID, batch, producer_batch, read_all, small_segments, stored_batch};
@@ -74,8 +74,8 @@ fn while_files_are_short_only_logs_with_an_unsynced_file_bypass_the_journal() {
         many.append(i).expect("appended");
     }
     assert!(many.files.wants_flush());
-    assert!(matches!(many.logs[0].begin_group_flush(), Some(GroupTicket::Journal(_))));
-    assert!(matches!(many.logs[1].begin_group_flush(), Some(GroupTicket::Files(_))));
+    assert!(matches!(many.logs[0].begin_group_flush(), Some(GroupFlush::Journal(_))));
+    assert!(matches!(many.logs[1].begin_group_flush(), Some(GroupFlush::Files)));
 }
 
 #[test]

@@ -372,18 +372,28 @@ impl BrokerProcess {
         }
     }
 
+    fn begin_flushes(&mut self, env: &mut Environment) {
+        let segment_flushes = self.flushes.iter().filter(|flush| flush.syncs_segments()).count();
+        let mut begun = Vec::new();
+        if self.flushes.len() - segment_flushes < MAX_OVERLAPPING_FLUSHES {
+            begun.extend(self.replicas.begin_journal_flushes());
+        }
+        if segment_flushes == 0 {
+            begun.extend(self.replicas.begin_segment_flushes());
+        }
+        for flush in begun {
+            self.flushes.push(flush);
+            let us = env.between(40, self.setup.max_sync_us.max(41));
+            self.set_timer(env, Duration::from_micros(us) + self.sync_delay, NodeTimer::Flushed);
+        }
+    }
+
     fn drain(&mut self, env: &mut Environment) {
         if self.replicas.is_urgent() {
             self.replicas.run_housekeeping();
         }
         self.tend_repair(env);
-        if self.flushes.len() < MAX_OVERLAPPING_FLUSHES && self.flushes.iter().all(Flush::allows_overlap) {
-            for flush in self.replicas.begin_flush() {
-                self.flushes.push(flush);
-                let us = env.between(40, self.setup.max_sync_us.max(41));
-                self.set_timer(env, Duration::from_micros(us) + self.sync_delay, NodeTimer::Flushed);
-            }
-        }
+        self.begin_flushes(env);
         self.take_up_requests(env);
         self.ask_for_isr(env);
         self.tend_bucket(env);
