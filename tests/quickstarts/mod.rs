@@ -53,24 +53,6 @@ fn the_readme_is_true() {
     follow("README.md");
 }
 
-/// The script leaves out commands for Docker, which `tests/docker` runs, and those for cargo.
-#[test]
-fn each_cargo_command_of_the_readme_is_run_somewhere() {
-    let ci = std::fs::read_to_string(repository().join(".ci/run")).expect("the script can be read");
-    for command in Document::read("README.md").commands().filter(|command| command.starts_with("cargo ")) {
-        // The tests in `crates/cli/tests/quick` run these with the program that `cargo run` builds.
-        let is_trial = ["cargo run -- demo", "cargo run -- cluster"].contains(&command);
-        let step = match command {
-            "cargo test" => r#"cargo test 2>&1 | tee "$target/quick-tests.log""#,
-            // This step runs the tests of both commands, except those that `cargo test` has passed.
-            "cargo xtask test" | "cargo xtask test --rest" => r#"cargo xtask test --after "$target/quick-tests.log""#,
-            other => other,
-        };
-        let is_step = ci.lines().any(|line| !line.starts_with('#') && line.ends_with(&format!("step {step}")));
-        assert!(command == INSTALL || is_trial || is_step, "{command}");
-    }
-}
-
 #[test]
 #[ignore = "long: a release build"]
 fn the_readme_installs_a_program() {

@@ -80,7 +80,7 @@ pub fn binary(programs: &[TestProgram]) -> Result<PathBuf, String> {
     link_as_checked(&built).map_err(|error| format!("{}: {error}", built.display()))
 }
 
-/// Gives the program a second path, because `cargo run` replaces the first with a build without debug assertions.
+/// Gives the program a second path, because `cargo run` replaces the first with an unoptimized build.
 fn link_as_checked(built: &Path) -> std::io::Result<PathBuf> {
     let directory = built.with_file_name("checked");
     std::fs::create_dir_all(&directory)?;

@@ -9,7 +9,6 @@ mod report;
 pub mod verdict;
 
 use std::ops::ControlFlow;
-use std::path::Path;
 use std::time::Instant;
 
 use catalog::{Test, Tier};
@@ -31,9 +30,6 @@ pub struct Arguments {
     /// Run the tests that are too slow for CI
     #[arg(long)]
     long: bool,
-    /// Run the tests that CI needs besides those in this output of `RUST_TEST_NOCAPTURE=1 cargo test 2>&1`
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["rest", "long"])]
-    after: Option<std::path::PathBuf>,
     /// Only build the tests
     #[arg(long)]
     no_run: bool,
@@ -50,7 +46,7 @@ pub struct Arguments {
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(Arguments { filters, rest, long, after, no_run, package, stress, shard }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { filters, rest, long, no_run, package, stress, shard }: &Arguments) -> Result<(), String> {
     let tier = match (rest, long) {
         (true, _) => Tier::Rest,
         (_, true) => Tier::Long,
@@ -69,16 +65,9 @@ pub fn run(Arguments { filters, rest, long, after, no_run, package, stress, shar
         return Err(format!("no test has {part:?} in its name\n{SEE_HELP}"));
     }
     tests.retain(|test| filters.is_empty() || filters.iter().any(|part| test.name.contains(part)));
-    if let Some(path) = after {
-        let output = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        let output = String::from_utf8_lossy(&output);
-        let passed = verdict::passed_programs(&output);
-        tests.retain(|test| !test.reason.is_empty() || !passed.iter().any(|path| is_same_program(test, path)));
-    }
-    let is_chosen = |test: &Test| test.tier == tier || (after.is_some() && test.tier == Tier::Rest);
     // Cargo reports the programs in no fixed order.
     tests.sort_by(|a, b| a.name.cmp(&b.name));
-    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(is_chosen);
+    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == tier);
     let chosen = shard.select(chosen);
     if chosen.is_empty() {
         return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
@@ -90,13 +79,6 @@ pub fn run(Arguments { filters, rest, long, after, no_run, package, stress, shar
     let round =
         |number| chosen.iter().map(move |test| Test { name: format!("{}.{number}", test.name), ..test.clone() });
     run_tests((1..=rounds.get()).flat_map(round).collect(), &left_out, pool)
-}
-
-/// Whether `path` is the program of `test`. The system tests turn on a feature of the testkit, so the programs of `cli`
-/// have another hash here than in `cargo test`. Unlike `suite`, their names are unique.
-fn is_same_program(test: &Test, path: &str) -> bool {
-    let name = |path: &Path| Some(path.file_name()?.to_str()?.rsplit_once('-')?.0.to_owned());
-    test.program.ends_with(path) || (test.name.starts_with("cli/") && name(&test.program) == name(Path::new(path)))
 }
 
 /// Runs the system tests with exactly these names, one at a time, and shows their output.
@@ -124,21 +106,4 @@ fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), 
         ControlFlow::Continue(())
     })?;
     report.finish(left_out, began.elapsed())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_programs_of_cli_are_recognized_without_their_hash() {
-        let is_same = |name: &str, program: &str, path| {
-            let test = catalog::kafkas_own_tests("quick", Tier::OnlyRust).unwrap();
-            is_same_program(&Test { name: name.to_owned(), program: program.into(), ..test }, path)
-        };
-        assert!(is_same("log/a", "/target/deps/suite-1", "target/deps/suite-1"));
-        assert!(!is_same("log/a", "/target/deps/suite-1", "target/deps/suite-2"));
-        assert!(is_same("cli/a", "/target/deps/quick-1", "target/deps/quick-2"));
-        assert!(!is_same("cli/a", "/target/deps/raftsman-1", "target/deps/raftsman_log-2"));
-    }
 }

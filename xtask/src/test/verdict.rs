@@ -45,18 +45,6 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
     }
 }
 
-/// The test programs in the output of `cargo test` that have passed without a filter or an unnoticed panic.
-pub fn passed_programs(output: &str) -> Vec<&str> {
-    let has_passed = |section: &&str| {
-        section.contains("test result: ok.")
-            && section.contains("; 0 filtered out;")
-            && !section.contains("test result: FAILED")
-            && section.matches(PANIC).count() == section.matches(" - should panic ... ").count()
-    };
-    let sections = output.split("\n     Running ").skip(1).filter(has_passed);
-    sections.filter_map(|section| section.lines().next()?.split_once(" (")?.1.strip_suffix(')')).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -65,19 +53,6 @@ mod tests {
 
     fn panic(message: &str) -> String {
         format!("\nthread 'a' (7) panicked at a.rs:1:1:\n{message}\nnote: run with `RUST_BACKTRACE=1`\n")
-    }
-
-    #[test]
-    fn a_program_with_an_unnoticed_panic_has_not_passed() {
-        let section = |name: &str, text: &str, filtered: usize| {
-            format!(
-                "\n     Running unittests src/lib.rs (deps/{name})\n{text}test result: ok. 1; {filtered} filtered out;"
-            )
-        };
-        let expected = panic("a") + "test b - should panic ... ok\n";
-        let output =
-            [section("a", "", 0), section("b", &expected, 0), section("c", &panic("a"), 0), section("d", "", 10)];
-        assert_eq!(passed_programs(&output.concat()), ["deps/a", "deps/b"]);
     }
 
     #[test]
