@@ -97,14 +97,17 @@ keep_advertising_localhost() {
     [ -z "$file$(setting advertised.listeners ADVERTISED_LISTENERS)$(setting advertised.port ADVERTISED_PORT)$(setting host.name HOST_NAME)" ] || return 0
     case $(voters) in *,*) return ;; esac
     any has_joined "$directories" && ! any follows_conventions "$directories" && ! comes_from_kafka || return 0
-    # advertised.host.name applies to the listener PLAINTEXT, or to the only client listener.
-    local controller clients
+    [ -z "$(setting advertised.host.name ADVERTISED_HOST_NAME)" ] || return 0
+    local controller clients entries
     controller=$(setting controller.listener.names CONTROLLER_LISTENER_NAMES)
     clients=$(setting listeners LISTENERS | tr , '\n' | sed "/^${controller:-CONTROLLER}:/d; s/0\.0\.0\.0//" | tr '\n' ,)
     case ,$clients in
-        ,, | *,PLAINTEXT://:*) fallback advertised.host.name localhost ;;
-        ,*,*,) ;;
-        *://:*) fallback advertised.host.name localhost ;;
+        # advertised.host.name would apply to only one of several listeners.
+        ,*,*,)
+            entries=$(echo "$clients" | tr , '\n' | sed -n 's#://:\([1-9]\)#://localhost:\1#p' | tr '\n' ,)
+            fallback advertised.listeners "${entries%,}"
+            ;;
+        ,, | *://:*) fallback advertised.host.name localhost ;;
     esac
 }
 

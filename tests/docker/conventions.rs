@@ -137,3 +137,15 @@ fn only_an_older_node_without_an_address_keeps_advertising_localhost() {
         assert_eq!(printed.contains("KAFKA_ADVERTISED_HOST_NAME=localhost"), expected, "{mark} {variable}");
     }
 }
+
+#[test]
+#[ignore = "needs root"]
+fn an_older_node_keeps_advertising_localhost_on_each_listener_without_a_host() {
+    let container = Container::new();
+    container.write("/data/meta.properties", JOINED);
+    container.write("/data/.image-rules", "");
+    let listeners = "KAFKA_LISTENERS=A://:9092,CONTROLLER://:9093,B://0.0.0.0:9094,C://kafka:9095";
+    let printed = assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/data", listeners], &SERVER), &[]);
+    let expected = "KAFKA_ADVERTISED_LISTENERS=A://localhost:9092,B://localhost:9094";
+    assert!(printed.lines().any(|line| line == expected), "{printed}");
+}
