@@ -1,14 +1,13 @@
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_log::ActiveProducer;
-use raftsman_types::{DirectoryId, TopicIdPartition};
+use raftsman_types::DirectoryId;
 
-use crate::manager::moving::absolute;
+use crate::bookkeeping::directories::{LogDirectories, absolute};
+use crate::bookkeeping::partitions::Partitions;
 use crate::partition::core::Directory;
 use crate::partition::{Partition, ReplicaDescription};
-use crate::{FetchError, ReplicaManager};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectoryDescription {
@@ -35,75 +34,60 @@ pub struct DirectoryState {
     pub free_bytes: Option<u64>,
 }
 
-impl ReplicaManager {
-    pub fn directory_states(&self) -> Vec<DirectoryState> {
-        let state = |directory: &Arc<Directory>| DirectoryState {
-            path: directory.path.clone(),
-            is_offline: directory.is_offline(),
-            is_full: directory.is_full(),
-            free_bytes: directory.free_bytes(),
-        };
-        let unusable =
-            |path: &PathBuf| DirectoryState { path: path.clone(), is_offline: true, is_full: false, free_bytes: None };
-        self.inner.directories.iter().map(state).chain(self.inner.unusable.iter().map(unusable)).collect()
-    }
+/// See [`ReplicaManager::directory_states`](crate::ReplicaManager::directory_states).
+pub(crate) fn directory_states(directories: &LogDirectories) -> Vec<DirectoryState> {
+    let state = |directory: &Arc<Directory>| DirectoryState {
+        path: directory.path.clone(),
+        is_offline: directory.is_offline(),
+        is_full: directory.is_full(),
+        free_bytes: directory.free_bytes(),
+    };
+    let unusable =
+        |path: &PathBuf| DirectoryState { path: path.clone(), is_offline: true, is_full: false, free_bytes: None };
+    directories.iter().map(state).chain(directories.unusable().iter().map(unusable)).collect()
+}
 
-    /// Returns the active producers of the local replica, which may be a leader or a follower.
-    ///
-    /// # Errors
-    /// Fails if the replica is offline or not on this broker.
-    pub fn active_producers(&self, at: TopicIdPartition) -> Result<Vec<ActiveProducer>, FetchError> {
-        self.replica(at)?.active_producers()
+pub(crate) fn describe_directories(
+    directories: &LogDirectories,
+    partitions: &Partitions,
+    listed: Vec<Arc<Partition>>,
+    copies: Vec<Arc<Partition>>,
+) -> Vec<DirectoryDescription> {
+    let mut by_directory: HashMap<DirectoryId, Vec<ReplicaDescription>> = HashMap::new();
+    for replica in listed {
+        by_directory.entry(replica.directory().id).or_default().extend(replica.describe());
     }
+    for copy in copies {
+        by_directory.entry(copy.directory().id).or_default().extend(describe_copy(partitions, &copy));
+    }
+    let describe = |directory: &Arc<Directory>| {
+        let is_offline = directory.is_offline();
+        let mut held = by_directory.remove(&directory.id).filter(|_| !is_offline).unwrap_or_default();
+        held.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+        let space = (!is_offline).then(|| directory.files.file_system().space(&directory.path));
+        let volume = space.and_then(|space| match space {
+            Ok(space) => Some((space.total, space.free)),
+            Err(error) => {
+                tracing::warn!(directory = %directory.path.display(), "cannot read the free disk space: {error}");
+                None
+            }
+        });
+        let is_cordoned = directory.is_cordoned();
+        DirectoryDescription { path: absolute(&directory.path), is_offline, volume, is_cordoned, replicas: held }
+    };
+    let unusable = |path: &PathBuf| DirectoryDescription {
+        path: absolute(path),
+        is_offline: true,
+        volume: None,
+        is_cordoned: false,
+        replicas: Vec::new(),
+    };
+    directories.iter().map(describe).chain(directories.unusable().iter().map(unusable)).collect()
+}
 
-    pub fn describe_directories(&self) -> Vec<DirectoryDescription> {
-        self.describe(self.inner.replicas(), self.inner.moves.copies())
-    }
-
-    /// Describes all directories, but lists only the `wanted` replicas.
-    pub fn describe_directories_with(&self, wanted: &HashSet<TopicIdPartition>) -> Vec<DirectoryDescription> {
-        let mut copies = self.inner.moves.copies();
-        copies.retain(|copy| wanted.contains(&copy.at));
-        self.describe(wanted.iter().filter_map(|at| self.partition(*at)).collect(), copies)
-    }
-
-    fn describe(&self, replicas: Vec<Arc<Partition>>, copies: Vec<Arc<Partition>>) -> Vec<DirectoryDescription> {
-        let mut by_directory: HashMap<DirectoryId, Vec<ReplicaDescription>> = HashMap::new();
-        for replica in replicas {
-            by_directory.entry(replica.directory().id).or_default().extend(replica.describe());
-        }
-        for copy in copies {
-            by_directory.entry(copy.directory().id).or_default().extend(self.describe_copy(&copy));
-        }
-        let describe = |directory: &Arc<Directory>| {
-            let is_offline = directory.is_offline();
-            let mut held = by_directory.remove(&directory.id).filter(|_| !is_offline).unwrap_or_default();
-            held.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
-            let space = (!is_offline).then(|| directory.files.file_system().space(&directory.path));
-            let volume = space.and_then(|space| match space {
-                Ok(space) => Some((space.total, space.free)),
-                Err(error) => {
-                    tracing::warn!(directory = %directory.path.display(), "cannot read the free disk space: {error}");
-                    None
-                }
-            });
-            let is_cordoned = directory.is_cordoned();
-            DirectoryDescription { path: absolute(&directory.path), is_offline, volume, is_cordoned, replicas: held }
-        };
-        let unusable = |path: &PathBuf| DirectoryDescription {
-            path: absolute(path),
-            is_offline: true,
-            volume: None,
-            is_cordoned: false,
-            replicas: Vec::new(),
-        };
-        self.inner.directories.iter().map(describe).chain(self.inner.unusable.iter().map(unusable)).collect()
-    }
-
-    fn describe_copy(&self, copy: &Arc<Partition>) -> Option<ReplicaDescription> {
-        let described = copy.describe().filter(|_| copy.is_future())?;
-        let replica = self.inner.partitions.read().get(&copy.at).cloned();
-        let offset_lag = replica.map_or(0, |replica| replica.log_end().end - copy.log_end().end);
-        Some(ReplicaDescription { offset_lag, is_future: true, ..described })
-    }
+fn describe_copy(partitions: &Partitions, copy: &Arc<Partition>) -> Option<ReplicaDescription> {
+    let described = copy.describe().filter(|_| copy.is_future())?;
+    let replica = partitions.get(copy.at);
+    let offset_lag = replica.map_or(0, |replica| replica.log_end().end - copy.log_end().end);
+    Some(ReplicaDescription { offset_lag, is_future: true, ..described })
 }

@@ -4,11 +4,12 @@
 //! This crate drives the state machines of `raftsman-replication`, which contain all replication rules. The modules
 //! form layers, and no module imports from a higher layer. From the top:
 //!
+//! - [`manager`]: the public methods that request handlers and the broker call.
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
 //!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work),
 //!   `integrity` (scrubbing, repair and quarantine).
-//! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
-//!   the `moves` between log directories.
+//! - `replicas`: the state of the manager. Its parts are in `bookkeeping`, and in `moves` for the moves
+//!   between log directories.
 //! - `partition`: a replica behind its lock, its records in object storage (`remote`), and `core`,
 //!   which all replicas share.
 //! - `subscriptions` (the state of both ends of a stream) and `disk::directory` (a log directory).
@@ -53,6 +54,7 @@ mod metrics;
 mod moves;
 mod partition;
 mod publish;
+mod replicas;
 mod requests;
 mod settings;
 pub mod sim;
@@ -80,7 +82,6 @@ pub use lasting_causes::LastingCauses;
 pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
-pub use manager::moving::MoveReplicaError;
 pub use metered_bucket::BucketTraffic;
 pub use metrics::{
     AssignedPartitions, BucketMeasures, CompactionBacklog, LedPartition, RemoteMeasures, ReplicaMeasures,
@@ -88,6 +89,7 @@ pub use metrics::{
 };
 pub use partition::serving::Certainty;
 pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, ValidBatch};
+pub use publish::moving::MoveReplicaError;
 pub use raftsman_log::{RetentionHold, TransactionMarker};
 pub use raftsman_records::ConsumerLag;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};

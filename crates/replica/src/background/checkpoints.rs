@@ -8,9 +8,9 @@ use raftsman_log::dir::{CheckpointEntry, DirectoryError};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_types::TopicPartition;
 
-use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
+use crate::replicas::Replicas;
 
 /// The first `raftsman.metadata.version` at which every release reads the change logs (`.changes` files) of checkpoint
 /// files. Below this level, the cluster may still be downgraded to a release that ignores them.
@@ -45,7 +45,7 @@ fn run_step(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partit
     if directory.is_offline() {
         return;
     }
-    let _exclusive = inner.checkpointing.lock();
+    let _exclusive = inner.directories.lock_checkpoints();
     directory.disk.set_checkpoint_since(Some(inner.core.now()));
     let replicas: Vec<_> = replicas.iter().filter(|replica| replica.is_online_in(directory)).cloned().collect();
     if let Err(error) = step(inner, directory, &replicas) {

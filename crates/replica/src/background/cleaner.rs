@@ -9,8 +9,8 @@ use raftsman_log::{CompactionError, CompactionLimits, Stopped, Throttler};
 
 use crate::background::compaction_queue::CompactionQueue;
 use crate::config::CleanerConfig;
-use crate::manager::Replicas;
 use crate::partition::{CompactionRun, Partition};
+use crate::replicas::Replicas;
 
 /// The longest that a throttled compaction sleeps before it checks its I/O rate and the stop flag again.
 const MAX_THROTTLE_WAIT: Duration = Duration::from_millis(500);
@@ -108,7 +108,7 @@ impl Cleaner {
     /// run.
     pub fn choose(&self, inner: &Replicas) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
-            let replicas = inner.replicas();
+            let replicas = inner.partitions.sorted();
             let due = replicas.iter().filter_map(|replica| Some((replica.at, replica.compaction_due()?))).collect();
             self.state.lock().queue.start_round(due);
             self.next_of_round(inner)
@@ -120,7 +120,7 @@ impl Cleaner {
     fn next_of_round(&self, inner: &Replicas) -> Option<Arc<Partition>> {
         loop {
             let at = self.state.lock().queue.take_next()?;
-            let partition = inner.partitions.read().get(&at).cloned();
+            let partition = inner.partitions.get(at);
             let due = partition.filter(|partition| partition.compaction_due().is_some());
             if due.is_some() && self.state.lock().queue.begin(at) {
                 return due;

@@ -16,9 +16,9 @@ use crate::config::CleanerConfig;
 use crate::integrity::io::{RepairIo, TokioIo};
 use crate::integrity::scrub;
 use crate::integrity::scrub::schedule::ScrubSettings;
-use crate::manager::{Drivers, Replicas};
 use crate::partition::core::{Core, Directory, FetchStream};
 use crate::partition::isr_queue;
+use crate::replicas::{Drivers, Replicas};
 use crate::streams::dialer;
 
 /// Runs the replicas' background work: flushes, compaction and housekeeping on OS threads, and network I/O in tokio
@@ -113,10 +113,10 @@ impl Drivers for Threads {
         if self.has_movers.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
-        for _ in 0..inner.core.config.mover_threads.unwrap_or(inner.directories.len()).max(1) {
+        for _ in 0..inner.core.config.mover_threads.unwrap_or(inner.directories.opened().len()).max(1) {
             let moves = Arc::clone(&inner.moves);
             let core = Arc::clone(&inner.core);
-            let directories = Arc::clone(&inner.directories);
+            let directories = Arc::clone(inner.directories.opened());
             let thread = std::thread::Builder::new().name("replica-mover".to_owned());
             threads.push(thread.spawn(move || moves.drive(&core, &directories))?);
         }

@@ -7,12 +7,14 @@ use raftsman_metadata::ThrottledSide;
 use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
-use crate::ReplicaManager;
 use crate::background::checkpoints::{checkpoint_log_starts, checkpoint_replicas, consolidate_checkpoints};
 use crate::config::DEFAULT_RETENTION_CHECK_INTERVAL;
-use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
+use crate::publish::creating::create_pending;
+use crate::publish::removing::replace_diverged;
+use crate::replicas::Replicas;
+use crate::startup::resuming::reopen_paused;
 use crate::wakes::HeldWakes;
 
 /// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
@@ -101,16 +103,15 @@ impl Housekeeping {
         let now = core.now();
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
-            for directory in inner.directories.iter().filter(|directory| !directory.is_offline()) {
+            for directory in inner.directories.online() {
                 directory.check_presence(core);
                 directory.check_space();
             }
             apply_retention_if_full(inner);
             let active = Partition::take_active(core);
             // Future replicas are not flushed here, because `DirectoryMove` flushes them.
-            let is_current =
-                |it: &&Arc<Partition>| inner.partitions.read().get(&it.at).is_some_and(|own| Arc::ptr_eq(own, it));
-            active.iter().filter(is_current).for_each(|replica| replica.flush_or_release());
+            let current = active.iter().filter(|replica| inner.partitions.is_current(replica));
+            current.for_each(|replica| replica.flush_or_release());
             checkpoint_replicas(inner, &active);
         }
         self.remove_retired(inner);
@@ -119,7 +120,7 @@ impl Housekeeping {
         }
         if self.copy_at.is_some_and(|copy_at| now >= copy_at) {
             self.copy_at = next_copy(core);
-            inner.replicas().iter().for_each(|replica| replica.queue_copier());
+            inner.partitions.sorted().iter().for_each(|replica| replica.queue_copier());
         }
         self.limit_producers(inner, now);
     }
@@ -130,7 +131,7 @@ impl Housekeeping {
         core.config.producer_budget.enforce(core.wall_time());
         if now >= self.expiration_at {
             self.expiration_at = now + core.config.producer_id_check_interval;
-            for partition in inner.replicas() {
+            for partition in inner.partitions.sorted() {
                 partition.expire_producers();
             }
         }
@@ -147,7 +148,7 @@ impl Housekeeping {
             return;
         }
         self.retention_at = now + core.config.retention_check_interval;
-        for partition in inner.replicas() {
+        for partition in inner.partitions.sorted() {
             partition.apply_retention();
         }
         for directory in inner.directories.iter() {
@@ -178,7 +179,7 @@ impl Housekeeping {
     /// Removes files of deleted replicas whose `file.delete.delay.ms` has passed, for at most `REMOVAL_TIME`. Any
     /// remaining files are removed in the next housekeeping run.
     fn remove_retired(&mut self, inner: &Replicas) {
-        let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
+        let online = || inner.directories.online();
         let until = inner.core.now() + REMOVAL_TIME;
         for directory in online() {
             while directory.retired.remove_some(&directory.files, Some(inner.core.now())) && inner.core.now() < until {}
@@ -194,7 +195,8 @@ fn apply_retention_if_full(inner: &Replicas) {
     let is_any_full = inner.directories.iter().any(|directory| directory.is_full());
     let is_postponed = core.config.retention_check_interval > DEFAULT_RETENTION_CHECK_INTERVAL;
     if is_any_full && !is_postponed && core.deletion_permit().is_some() {
-        inner.replicas().iter().filter(|replica| replica.directory().is_full()).for_each(Partition::apply_retention);
+        let replicas = inner.partitions.sorted();
+        replicas.iter().filter(|replica| replica.directory().is_full()).for_each(Partition::apply_retention);
     }
 }
 
@@ -219,7 +221,7 @@ fn check_isolated_leaders(inner: &Replicas) {
         core.followers.probe();
     }
     if !core.contact.may_wait(now, FollowerConfirmation::Missing) {
-        for partition in inner.replicas() {
+        for partition in inner.partitions.sorted() {
             partition.fail_waiters_if_isolated();
         }
     }
@@ -236,9 +238,8 @@ pub(crate) fn drive(core: &Core, inner: &Weak<Replicas>) {
         }
         let Some(inner) = inner.upgrade() else { return };
         housekeeping.run(&inner, work);
-        let manager = ReplicaManager { inner };
-        manager.replace_diverged();
-        manager.create_pending();
-        manager.reopen_paused();
+        replace_diverged(&inner);
+        create_pending(&inner);
+        reopen_paused(&inner);
     }
 }

@@ -7,9 +7,9 @@ use std::time::Duration;
 use raftsman_log::{FlushTicket, LogError};
 
 use crate::disk::log_sync_error;
-use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
+use crate::replicas::Replicas;
 
 /// A journal rotation sleeps for `PAUSE` each time it has written `MAX_STEP_LOGS` logs or `MAX_STEP_BYTES` bytes.
 /// Otherwise group commits would have to wait for all of the rotation's disk writes.
@@ -36,11 +36,10 @@ impl WriteBehind {
         let mut turn = WriteBehind { core, directory, unwritten: Vec::new(), unsynced: Vec::new() };
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
-        let replicas = inner.partitions.read();
-        // Skip a partition that has journal entries but is not in `replicas`. Either it was deleted and its entries are
+        // Skip a partition that has journal entries but no open replica. Either it was deleted and its entries are
         // not needed, or it is being closed for a later undelete. That close holds `journal_pin`, which keeps the
         // entries from being released.
-        turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
+        turn.unwritten = inner.partitions.get_all(journalled.iter().copied());
         Some(turn)
     }
 

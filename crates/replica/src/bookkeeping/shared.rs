@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataDelta, PartitionImage};
+use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 /// Maps each broker to the partitions that have a replica on both that broker and this broker. This broker's own entry
@@ -30,4 +30,14 @@ impl SharedPartitions {
 /// Returns the partition's replicas if `me` is among them, and otherwise an empty slice.
 fn replicas_with(state: Option<&Arc<PartitionImage>>, me: BrokerId) -> &[BrokerId] {
     state.filter(|state| state.has_replica(me)).map_or(&[], |state| &state.replicas)
+}
+
+/// Every partition of the image with a replica on this broker.
+pub(crate) fn assigned(image: &MetadataImage, me: BrokerId) -> Vec<TopicIdPartition> {
+    let mut assigned = Vec::new();
+    for topic in image.topics.values() {
+        let mine = topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me));
+        assigned.extend(mine.map(|(index, _)| TopicIdPartition { topic_id: topic.id, partition: *index }));
+    }
+    assigned
 }

@@ -13,21 +13,6 @@ const NEIGHBORS: usize = 3;
 /// The coordinators of these topics exchange requests with the leaders of all partitions.
 const HUB_TOPICS: [&str; 2] = ["__transaction_state", "__share_group_state"];
 
-#[derive(Default)]
-pub(crate) struct WatchedPeers {
-    pub unrelated: BTreeSet<BrokerId>,
-    /// Whether the active controller takes any missing stream for a fault, as in release 0.4.0.
-    pub watches_all: bool,
-}
-
-impl WatchedPeers {
-    /// The unfenced brokers to which this broker needs no stream.
-    pub fn unwatched(&self) -> &BTreeSet<BrokerId> {
-        static NONE: BTreeSet<BrokerId> = BTreeSet::new();
-        if self.watches_all { &NONE } else { &self.unrelated }
-    }
-}
-
 /// Returns the unfenced brokers that `me` has nothing to do with.
 pub(crate) fn unrelated(
     image: &MetadataImage,

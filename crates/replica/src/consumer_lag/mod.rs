@@ -18,11 +18,13 @@ use raftsman_records::ConsumerLag;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 
-pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
-use crate::ReplicaManager;
-use crate::bookkeeping::lag_scans::Position;
+use crate::bookkeeping::lag_scans::{LagScans, Position};
 use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::replicas::Replicas;
 use crate::subscriptions::fetch_state::LeaderAddress;
+
+pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
 
 /// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the
 /// timeout that a broker uses when it asks a leader for consumer lag.
@@ -54,136 +56,142 @@ impl LagSurvey {
     }
 }
 
-impl ReplicaManager {
-    /// Returns the consumer lag at each position, in the same order. An entry is `None` for a partition
-    /// without a leader, or whose leader does not respond. Asks a leader only if this broker has no in-sync
-    /// replica. Never waits for a disk.
-    pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
-        self.survey_lag(&mut LagSurvey::in_parts(1), positions).await
+/// See [`ReplicaManager::survey_lag`](crate::ReplicaManager::survey_lag).
+pub(crate) async fn survey_lag(
+    replicas: &Arc<Replicas>,
+    survey: &mut LagSurvey,
+    positions: Vec<Position>,
+) -> Vec<Option<ConsumerLag>> {
+    let parts = survey.begin_part();
+    let image = replicas.core.image();
+    let me = replicas.core.me();
+    let mut responses = vec![None; positions.len()];
+    let mut here = Vec::new();
+    let mut local = Vec::new();
+    let mut elsewhere = BTreeMap::<BrokerId, Vec<usize>>::new();
+    for (index, (at, offset)) in positions.iter().enumerate() {
+        let Some(partition) = image.partition(*at) else { continue };
+        let Some(leader) = partition.leader else { continue };
+        // Compute the lag locally if this broker is in the ISR: its high watermark is at most slightly behind the
+        // leader's.
+        match replicas.partitions.responsive(*at).filter(|_| partition.isr.contains(&me)) {
+            Some(replica) => {
+                here.push(index);
+                local.push(Some((replica, *offset)));
+            }
+            None if survey.silent.contains(&leader) => {}
+            None => elsewhere.entry(leader).or_default().push(index),
+        }
     }
+    let own = consumer_lag_of(replicas, local, parts);
+    let others = elsewhere.iter().filter_map(|(leader, indexes)| {
+        let asked: Vec<Position> = indexes.iter().map(|index| positions[*index]).collect();
+        let address = LeaderAddress::of(&image, *leader)?;
+        Some(async move {
+            (
+                *leader,
+                indexes,
+                remote::ask(&replicas.core, &replicas.lag_channels, *leader, &address, &asked, parts).await,
+            )
+        })
+    });
+    let (own, others) = tokio::join!(own, join_all(others));
+    for (broker, indexes, lag) in others.into_iter().chain([(me, &here, Some(own))]) {
+        survey.silent.extend(lag.is_none().then_some(broker));
+        for (index, lag) in indexes.iter().zip(lag.unwrap_or_default()) {
+            responses[*index] = lag;
+        }
+    }
+    responses
+}
 
-    /// Like [`consumer_lag`](Self::consumer_lag), for one part of a survey.
-    pub async fn survey_lag(&self, survey: &mut LagSurvey, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
-        let parts = survey.begin_part();
-        let image = self.inner.core.image();
-        let me = self.inner.core.me();
-        let mut responses = vec![None; positions.len()];
-        let mut here = Vec::new();
-        let mut replicas = Vec::new();
-        let mut elsewhere = BTreeMap::<BrokerId, Vec<usize>>::new();
-        for (index, (at, offset)) in positions.iter().enumerate() {
-            let Some(partition) = image.partition(*at) else { continue };
-            let Some(leader) = partition.leader else { continue };
-            // Compute the lag locally if this broker is in the ISR: its high watermark is at most slightly behind the
-            // leader's.
-            match self.partition(*at).filter(|_| partition.isr.contains(&me)) {
-                Some(replica) => {
-                    here.push(index);
-                    replicas.push(Some((replica, *offset)));
-                }
-                None if survey.silent.contains(&leader) => {}
-                None => elsewhere.entry(leader).or_default().push(index),
+/// Like [`consumer_lag`](crate::ReplicaManager::consumer_lag), from this broker's replicas only.
+pub(crate) async fn local_consumer_lag(
+    replicas: &Arc<Replicas>,
+    positions: Vec<Position>,
+    parts: u32,
+) -> Vec<Option<ConsumerLag>> {
+    let local = positions.into_iter().map(|(at, offset)| Some((replicas.partitions.responsive(at)?, offset)));
+    consumer_lag_of(replicas, local.collect(), parts).await
+}
+
+async fn consumer_lag_of(
+    replicas: &Arc<Replicas>,
+    positions: Vec<Option<(Arc<Partition>, Offset)>>,
+    parts: u32,
+) -> Vec<Option<ConsumerLag>> {
+    let nothing = vec![None; positions.len()];
+    if positions.is_empty() {
+        return nothing;
+    }
+    let (sender, receiver) = oneshot::channel();
+    let inner = Arc::downgrade(replicas);
+    let shared = Arc::clone(replicas);
+    let measure = move || {
+        let (lag, missing) =
+            measure_positions(&shared.core, &shared.lag_scans, &positions, FILE_LOOKUPS / parts.max(1));
+        drop((shared, positions));
+        // Ignore a failed send, which means that the caller has stopped waiting.
+        let _ = sender.send(lag);
+        let deadline = Instant::now() + LATE_LOOKUPS / parts.max(1);
+        for unread in missing {
+            match inner.upgrade() {
+                Some(inner) if Instant::now() < deadline => scan_from_disk(&inner, unread),
+                _ => return,
             }
         }
-        let own = self.consumer_lag_of(replicas, parts);
-        let others = elsewhere.iter().filter_map(|(leader, indexes)| {
-            let asked: Vec<Position> = indexes.iter().map(|index| positions[*index]).collect();
-            let address = LeaderAddress::of(&image, *leader)?;
-            Some(async move { (*leader, indexes, remote::ask(&self.inner, *leader, &address, &asked, parts).await) })
+    };
+    tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
+    // The channel closes without a result if the broker is shutting down or the measurement has panicked.
+    receiver.await.unwrap_or(nothing)
+}
+
+/// Computes the lag at each position. Also returns the offsets that have to be scanned on disk.
+fn measure_positions(
+    core: &Core,
+    lag_scans: &LagScans,
+    positions: &[Option<(Arc<Partition>, Offset)>],
+    time_limit: Duration,
+) -> (Vec<Option<ConsumerLag>>, Vec<Unread>) {
+    let now = core.now();
+    let wall = core.wall_time();
+    let scans = lag_scans;
+    scans.forget_old(now);
+    let deadline = Instant::now() + time_limit;
+    let mut missing = Vec::new();
+    let mut estimated = Vec::new();
+    let mut look = |partition: &Partition, offset: Offset| {
+        let ahead = partition.ahead_of(offset)?;
+        let (lag, local) = (ahead.lag, ahead.local);
+        if local.is_empty() {
+            return Some(lag);
+        }
+        let first = (partition.at, local.start);
+        let scanned = ahead.recent.or_else(|| scans.get(first, local.end, now)).or_else(|| {
+            if let Some(Ok(scanned)) = (Instant::now() < deadline).then(|| partition.scan_lag(&local)) {
+                scans.put(first, local.end, scanned, now);
+                return Some(scanned);
+            }
+            let estimate = scans.estimate(first, local.end);
+            let pending = if estimate.is_some() { &mut estimated } else { &mut missing };
+            pending.push((partition.at, local.clone()));
+            estimate
         });
-        let (own, others) = tokio::join!(own, join_all(others));
-        for (broker, indexes, lag) in others.into_iter().chain([(me, &here, Some(own))]) {
-            survey.silent.extend(lag.is_none().then_some(broker));
-            for (index, lag) in indexes.iter().zip(lag.unwrap_or_default()) {
-                responses[*index] = lag;
-            }
-        }
-        responses
-    }
+        Some(lag.corrected(scanned.unwrap_or_default(), wall))
+    };
+    let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
+    let lag = lag.collect();
+    // Read the positions that have no timestamp at all before those that have an estimate, because the disk reads
+    // stop after `LATE_LOOKUPS`.
+    missing.extend(estimated);
+    (lag, missing)
+}
 
-    /// Like [`consumer_lag`](Self::consumer_lag), from this broker's replicas only.
-    pub(crate) async fn local_consumer_lag(&self, positions: Vec<Position>, parts: u32) -> Vec<Option<ConsumerLag>> {
-        let replicas = positions.into_iter().map(|(at, offset)| Some((self.partition(at)?, offset)));
-        self.consumer_lag_of(replicas.collect(), parts).await
-    }
-
-    async fn consumer_lag_of(
-        &self,
-        positions: Vec<Option<(Arc<Partition>, Offset)>>,
-        parts: u32,
-    ) -> Vec<Option<ConsumerLag>> {
-        let nothing = vec![None; positions.len()];
-        if positions.is_empty() {
-            return nothing;
-        }
-        let (sender, receiver) = oneshot::channel();
-        let inner = Arc::downgrade(&self.inner);
-        let manager = self.clone();
-        let measure = move || {
-            let (lag, missing) = manager.measure_positions(&positions, FILE_LOOKUPS / parts.max(1));
-            drop((manager, positions));
-            // Ignore a failed send, which means that the caller has stopped waiting.
-            let _ = sender.send(lag);
-            let deadline = Instant::now() + LATE_LOOKUPS / parts.max(1);
-            for unread in missing {
-                match inner.upgrade() {
-                    Some(inner) if Instant::now() < deadline => ReplicaManager { inner }.scan_from_disk(unread),
-                    _ => return,
-                }
-            }
-        };
-        tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
-        // The channel closes without a result if the broker is shutting down or the measurement has panicked.
-        receiver.await.unwrap_or(nothing)
-    }
-
-    /// Computes the lag at each position. Also returns the offsets that have to be scanned on disk.
-    fn measure_positions(
-        &self,
-        positions: &[Option<(Arc<Partition>, Offset)>],
-        time_limit: Duration,
-    ) -> (Vec<Option<ConsumerLag>>, Vec<Unread>) {
-        let core = &self.inner.core;
-        let now = core.now();
-        let wall = core.wall_time();
-        let scans = &self.inner.lag_scans;
-        scans.forget_old(now);
-        let deadline = Instant::now() + time_limit;
-        let mut missing = Vec::new();
-        let mut estimated = Vec::new();
-        let mut look = |partition: &Partition, offset: Offset| {
-            let ahead = partition.ahead_of(offset)?;
-            let (lag, local) = (ahead.lag, ahead.local);
-            if local.is_empty() {
-                return Some(lag);
-            }
-            let first = (partition.at, local.start);
-            let scanned = ahead.recent.or_else(|| scans.get(first, local.end, now)).or_else(|| {
-                if let Some(Ok(scanned)) = (Instant::now() < deadline).then(|| partition.scan_lag(&local)) {
-                    scans.put(first, local.end, scanned, now);
-                    return Some(scanned);
-                }
-                let estimate = scans.estimate(first, local.end);
-                let pending = if estimate.is_some() { &mut estimated } else { &mut missing };
-                pending.push((partition.at, local.clone()));
-                estimate
-            });
-            Some(lag.corrected(scanned.unwrap_or_default(), wall))
-        };
-        let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
-        let lag = lag.collect();
-        // Read the positions that have no timestamp at all before those that have an estimate, because the disk reads
-        // stop after `LATE_LOOKUPS`.
-        missing.extend(estimated);
-        (lag, missing)
-    }
-
-    /// Caches the scan for the next request.
-    fn scan_from_disk(&self, (at, unread): Unread) {
-        let Some(partition) = self.partition(at) else { return };
-        let scanned = partition.scan_lag_from_disk(&unread);
-        self.inner.lag_scans.put((at, unread.start), unread.end, scanned, self.inner.core.now());
-    }
+/// Caches the scan for the next request.
+fn scan_from_disk(replicas: &Replicas, (at, unread): Unread) {
+    let Some(partition) = replicas.partitions.responsive(at) else { return };
+    let scanned = partition.scan_lag_from_disk(&unread);
+    replicas.lag_scans.put((at, unread.start), unread.end, scanned, replicas.core.now());
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 use std::time::Duration;
 
-use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::replication_client::ReplicationClient;
-use raftsman_rpc::{id_bytes, id_from_bytes};
+use raftsman_rpc::{id_bytes, id_from_bytes, replica as pb};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 use tonic::Status;
 
 use super::{ConsumerLag, Position};
-use crate::manager::Replicas;
+use crate::bookkeeping::leader_channels::LeaderChannels;
+use crate::partition::core::Core;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
 /// How long a leader may take to respond, including a new connection's handshakes.
@@ -15,7 +15,8 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Asks a leader for the consumer lag at these positions. Returns `None` if the request fails.
 pub(super) async fn ask(
-    replicas: &Replicas,
+    core: &Core,
+    channels: &LeaderChannels,
     leader: BrokerId,
     address: &LeaderAddress,
     positions: &[Position],
@@ -23,7 +24,7 @@ pub(super) async fn ask(
 ) -> Option<Vec<Option<ConsumerLag>>> {
     let request = async {
         let address = raftsman_net::join_host_port(&address.host, address.port);
-        let channel = replicas.lag_channels.get(leader, address, &replicas.core.config.inter_broker_security);
+        let channel = channels.get(leader, address, &core.config.inter_broker_security);
         let channel = channel.map_err(|error| Status::unavailable(raftsman_net::root_cause(&error)))?;
         let reply = ReplicationClient::new(channel).unread(request_to_pb(positions, parts)).await?;
         Ok::<_, Status>(Vec::from_iter(reply.into_inner().unread.iter().map(lag_from_pb)))
@@ -32,7 +33,7 @@ pub(super) async fn ask(
         Ok(Ok(unread)) if unread.len() == positions.len() => {
             // The address may have led to another node.
             if unread.iter().all(Option::is_none) {
-                replicas.lag_channels.close(leader);
+                channels.close(leader);
             }
             return Some(unread);
         }
@@ -42,7 +43,7 @@ pub(super) async fn ask(
         Err(_) => return None,
     };
     tracing::debug!(%leader, "cannot get consumer lag from the leader: {cause}");
-    replicas.lag_channels.close(leader);
+    channels.close(leader);
     None
 }
 

@@ -11,7 +11,7 @@
 mod blocking;
 pub(crate) mod findings;
 pub(crate) mod io;
-mod peers;
+pub(crate) mod peers;
 pub(crate) mod quarantine;
 pub(crate) mod repair;
 pub(crate) mod scrub;

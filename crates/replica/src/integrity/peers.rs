@@ -1,17 +1,19 @@
 //! The client and the server of the `ReadRange` RPC, which fetches batches from another replica for a repair.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, salvage};
-use raftsman_rpc::replica as pb;
-use raftsman_rpc::{id_bytes, id_from_bytes};
+use raftsman_rpc::{id_bytes, id_from_bytes, replica as pb};
 use raftsman_types::{BrokerId, Offset, TopicId, TopicIdPartition};
 use tonic::Status;
 
 use super::io::{Connection, NOT_RUNNING, PAGE_BYTES};
-use crate::{FetchError, ReplicaManager};
+use crate::FetchError;
+use crate::integrity::blocking::blocking;
+use crate::replicas::Replicas;
 
 /// The timeout of a `ReadRange` call. It is long because the other broker may have to read a whole segment.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -26,14 +28,14 @@ pub(super) struct RangeResponse {
 
 /// A `ReadRange` client for another broker that has a replica of the partition.
 pub(super) struct Peer<'a> {
-    manager: &'a ReplicaManager,
+    replicas: &'a Replicas,
     id: BrokerId,
     connection: Connection,
 }
 
 impl Peer<'_> {
-    pub fn new(manager: &ReplicaManager, id: BrokerId) -> Peer<'_> {
-        Peer { manager, id, connection: Connection::default() }
+    pub fn new(replicas: &Replicas, id: BrokerId) -> Peer<'_> {
+        Peer { replicas, id, connection: Connection::default() }
     }
 
     /// Requests the batches within `offsets` from the peer.
@@ -48,7 +50,7 @@ impl Peer<'_> {
             start_offset: offsets.start,
             end_offset: offsets.end,
         };
-        let (core, io) = (&self.manager.inner.core, self.manager.inner.drivers.repair_io());
+        let (core, io) = (&self.replicas.core, self.replicas.drivers.repair_io());
         if !core.image().is_active(self.id) {
             return Err(NOT_RUNNING.to_owned());
         }
@@ -63,66 +65,69 @@ impl Peer<'_> {
     }
 }
 
-impl ReplicaManager {
-    pub(crate) async fn serve_range(&self, request: pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
-        let manager = self.clone();
-        self.blocking(move || manager.range_reply(&request)).await
-    }
+pub(crate) async fn serve_range(
+    replicas: &Arc<Replicas>,
+    request: pb::ReadRangeRequest,
+) -> Result<pb::ReadRangeReply, Status> {
+    let shared = Arc::clone(replicas);
+    blocking(&*replicas.drivers, move || range_reply(&shared, &request)).await
+}
 
-    /// Handles a `ReadRange` request. Blocks on disk I/O.
-    pub(crate) fn range_reply(&self, request: &pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
-        if request.broker_id != self.inner.core.me().0 {
-            return Err(Status::failed_precondition("its address belongs to another node"));
-        }
-        let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
-        let at = TopicIdPartition { topic_id: TopicId(id), partition: request.partition };
-        let read = self.read_range(at, request.start_offset..request.end_offset);
-        let RangeResponse { copy, is_intact, log_start } = read.map_err(Status::unavailable)?;
-        let CopiedRange { offsets, batches } =
-            copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });
-        Ok(pb::ReadRangeReply {
-            start_offset: offsets.start,
-            end_offset: offsets.end,
-            records: batches,
-            is_intact,
-            log_start_offset: log_start,
-        })
+/// Handles a `ReadRange` request. Blocks on disk I/O.
+pub(crate) fn range_reply(replicas: &Replicas, request: &pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, Status> {
+    if request.broker_id != replicas.core.me().0 {
+        return Err(Status::failed_precondition("its address belongs to another node"));
     }
+    let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
+    let at = TopicIdPartition { topic_id: TopicId(id), partition: request.partition };
+    let read = read_range(replicas, at, request.start_offset..request.end_offset);
+    let RangeResponse { copy, is_intact, log_start } = read.map_err(Status::unavailable)?;
+    let CopiedRange { offsets, batches } = copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });
+    Ok(pb::ReadRangeReply {
+        start_offset: offsets.start,
+        end_offset: offsets.end,
+        records: batches,
+        is_intact,
+        log_start_offset: log_start,
+    })
+}
 
-    /// Reads batches for a repair from the open replica. If that yields none, salvages valid
-    /// batches from the replica's files or from quarantined files.
-    pub(super) fn read_range(&self, at: TopicIdPartition, wanted: Range<Offset>) -> Result<RangeResponse, String> {
-        let inner = &self.inner;
-        let replica = inner.partitions.read().get(&at).cloned();
-        let is_intact = || replica.is_some() && !inner.core.findings.has_any(at);
-        let was_intact = is_intact();
-        let log_start = replica.as_ref().map_or(0, |replica| replica.log_end().start);
-        let mut places = Vec::new();
-        match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
-            Some((_, Ok(Some(copy)))) => {
-                return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact(), log_start });
-            }
-            Some((_, Ok(None))) => {}
-            Some((replica, Err(FetchError::Repairing | FetchError::Corrupt))) => {
-                places.push((replica.directory().clone(), replica.path()));
-            }
-            Some((_, Err(error))) => return Err(error.to_string()),
-            None if self.offline_directories() > 0 => return Err("a log directory is offline".to_owned()),
-            None => {}
+/// Reads batches for a repair from the open replica. If that yields none, salvages valid
+/// batches from the replica's files or from quarantined files.
+pub(super) fn read_range(
+    replicas: &Replicas,
+    at: TopicIdPartition,
+    wanted: Range<Offset>,
+) -> Result<RangeResponse, String> {
+    let replica = replicas.partitions.get(at);
+    let is_intact = || replica.is_some() && !replicas.core.findings.has_any(at);
+    let was_intact = is_intact();
+    let log_start = replica.as_ref().map_or(0, |replica| replica.log_end().start);
+    let mut places = Vec::new();
+    match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
+        Some((_, Ok(Some(copy)))) => {
+            return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact(), log_start });
         }
-        let is_intact = was_intact && places.is_empty();
-        places.extend(inner.corrupt.lock().get(&at).map(|replica| (replica.directory.clone(), replica.path.clone())));
-        for directory in inner.directories.iter().filter(|directory| !directory.is_offline()) {
-            let entries = directory.quarantine.entries().into_iter().map(|entry| entry.files);
-            let entries = entries.filter(|files| files.at == at && files.kind != QuarantineKind::Skipped);
-            places.extend(entries.map(|files| (directory.clone(), directory.files.quarantine_path(&files))));
+        Some((_, Ok(None))) => {}
+        Some((replica, Err(FetchError::Repairing | FetchError::Corrupt))) => {
+            places.push((replica.directory().clone(), replica.path()));
         }
-        for (directory, path) in places {
-            let copy = salvage(&**directory.files.file_system(), &path, wanted.clone(), PAGE_BYTES);
-            if let Some(copy) = copy.map_err(|error| error.to_string())? {
-                return Ok(RangeResponse { copy: Some(copy), is_intact, log_start });
-            }
-        }
-        Ok(RangeResponse { copy: None, is_intact, log_start })
+        Some((_, Err(error))) => return Err(error.to_string()),
+        None if replicas.directories.offline_count() > 0 => return Err("a log directory is offline".to_owned()),
+        None => {}
     }
+    let is_intact = was_intact && places.is_empty();
+    places.extend(replicas.corrupt.get(at).map(|replica| (replica.directory, replica.path)));
+    for directory in replicas.directories.online() {
+        let entries = directory.quarantine.entries().into_iter().map(|entry| entry.files);
+        let entries = entries.filter(|files| files.at == at && files.kind != QuarantineKind::Skipped);
+        places.extend(entries.map(|files| (directory.clone(), directory.files.quarantine_path(&files))));
+    }
+    for (directory, path) in places {
+        let copy = salvage(&**directory.files.file_system(), &path, wanted.clone(), PAGE_BYTES);
+        if let Some(copy) = copy.map_err(|error| error.to_string())? {
+            return Ok(RangeResponse { copy: Some(copy), is_intact, log_start });
+        }
+    }
+    Ok(RangeResponse { copy: None, is_intact, log_start })
 }

@@ -22,13 +22,13 @@ impl ReplicaManager {
 
     /// Whether a controller responded within the session timeout.
     pub fn is_in_contact(&self) -> bool {
-        let core = self.core();
+        let core = &self.inner.core;
         core.contact.is_live(core.now())
     }
 
     /// Waits until [`is_in_contact`](Self::is_in_contact) equals `in_contact`.
     pub async fn wait_for_contact(&self, in_contact: bool) {
-        let core = self.core();
+        let core = &self.inner.core;
         match in_contact {
             true => core.contact.wait_until(|| self.is_in_contact()).await,
             false => core.contact.wait_until_lost(|| core.now()).await,
@@ -59,7 +59,7 @@ impl ReplicaManager {
     /// the future completes might wrongly report a lost leadership.
     pub fn listening(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
         self.is_listening().then(|| {
-            let core = Arc::clone(self.core());
+            let core = Arc::clone(&self.inner.core);
             async move { core.contact.wait_until(|| !core.contact.is_listening(core.now())).await }
         })
     }
@@ -67,35 +67,22 @@ impl ReplicaManager {
     /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
     /// partitions.
     pub(crate) fn is_listening(&self) -> bool {
-        let core = self.core();
+        let core = &self.inner.core;
         if core.contact.is_live(core.now()) {
             return false;
         }
         if core.contact.detect_pause(core.now()) {
             core.followers.probe();
-            self.on_probe_response();
+            self.inner.on_probe_response();
         }
         core.contact.is_listening(core.now())
-    }
-
-    /// Handles a follower's response to a leadership check (a probe). After a process pause, requests wait for these
-    /// responses (see `is_listening`). That wait ends once the followers have confirmed that this broker still leads
-    /// all its partitions.
-    pub(crate) fn on_probe_response(&self) {
-        let core = self.core();
-        if core.contact.is_listening(core.now())
-            && self.inner.replicas().iter().all(|partition| partition.leader_certainty() != Some(Certainty::Lost))
-        {
-            core.contact.stop_listening();
-        }
-        core.contact.on_probe_response();
     }
 
     /// Call this before a read that must not return stale state. While no controller responds, another broker may have
     /// become leader within the last session timeout, so this asks the followers to confirm that this broker still
     /// leads the partition. Returns the pending confirmation to await, or `None` if there is nothing to wait for.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
-        let core = self.core();
+        let core = &self.inner.core;
         if core.contact.is_live(core.now()) {
             return None;
         }

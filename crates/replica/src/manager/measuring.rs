@@ -36,9 +36,7 @@ impl ReplicaManager {
 
     /// Adds `bytes` that were sent to a consumer to the topic's `bytes_out` counter.
     pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
-        if let Some(partition) = self.inner.partitions.read().get(&at) {
-            partition.traffic.bytes_out.add(bytes as u64);
-        }
+        self.inner.partitions.with(at, |partition| partition.traffic.bytes_out.add(bytes as u64));
     }
 
     /// Calls `visit` with the path and the flush duration histogram of each log directory.
@@ -52,12 +50,18 @@ impl ReplicaManager {
     /// so do not call it on a thread that serves clients.
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
         let responds = |partition: &Arc<Partition>| !partition.directory().is_write_stuck();
-        self.inner.replicas().iter().filter(|partition| responds(partition)).filter_map(|p| p.measure()).collect()
+        self.inner
+            .partitions
+            .sorted()
+            .iter()
+            .filter(|partition| responds(partition))
+            .filter_map(|p| p.measure())
+            .collect()
     }
 
     /// Lists the led partitions whose retention a future timestamp holds up. Blocks like [`measure`](Self::measure).
     pub fn retention_holds(&self) -> Vec<(TopicIdPartition, RetentionHold)> {
-        let replicas = self.inner.replicas();
+        let replicas = self.inner.partitions.sorted();
         let responsive = replicas.iter().filter(|partition| !partition.directory().is_write_stuck());
         responsive.filter_map(|partition| Some((partition.at, partition.retention_hold()?))).collect()
     }

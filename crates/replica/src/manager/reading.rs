@@ -1,9 +1,11 @@
 //! Reads for consumers.
 
-use raftsman_log::Transfer;
+use raftsman_log::{ActiveProducer, Transfer};
+use raftsman_records::ConsumerLag;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
-use crate::{FetchError, FetchRead, FetchSettings, Fetched, ReplicaManager};
+use crate::bookkeeping::lag_scans::Position;
+use crate::{FetchError, FetchRead, FetchSettings, Fetched, LagSurvey, ReplicaManager, consumer_lag};
 
 impl ReplicaManager {
     /// Reads committed records for a consumer. May block on the disk; async code uses
@@ -82,6 +84,26 @@ impl ReplicaManager {
     /// Whether every replica that has served a read would still do so, unless it has woken its readers since. That is
     /// not so after a loss of contact with the controller, or while a write is stuck.
     pub fn wakes_readers_of_all_changes(&self) -> bool {
-        self.is_in_contact() && !self.inner.directories.iter().any(|directory| directory.is_write_stuck())
+        self.is_in_contact() && !self.inner.directories.has_stuck_write()
+    }
+
+    /// Returns the active producers of the local replica, which may be a leader or a follower.
+    ///
+    /// # Errors
+    /// Fails if the replica is offline or not on this broker.
+    pub fn active_producers(&self, at: TopicIdPartition) -> Result<Vec<ActiveProducer>, FetchError> {
+        self.replica(at)?.active_producers()
+    }
+
+    /// Returns the consumer lag at each position, in the same order. An entry is `None` for a partition
+    /// without a leader, or whose leader does not respond. Asks a leader only if this broker has no in-sync
+    /// replica. Never waits for a disk.
+    pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
+        self.survey_lag(&mut LagSurvey::in_parts(1), positions).await
+    }
+
+    /// Like [`consumer_lag`](Self::consumer_lag), for one part of a survey.
+    pub async fn survey_lag(&self, survey: &mut LagSurvey, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
+        consumer_lag::survey_lag(&self.inner, survey, positions).await
     }
 }

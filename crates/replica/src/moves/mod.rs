@@ -2,7 +2,7 @@
 //!
 //! A copy (Kafka's future replica) is built in the target directory while the replica keeps serving from its current
 //! directory. Once the copy has caught up and the controller has recorded the target directory, the copy replaces the
-//! replica's log, and the old files are deleted. Reading order: `directory_move` (the steps), `manager::moving` (how
+//! replica's log, and the old files are deleted. Reading order: `directory_move` (the steps), `publish::moving` (how
 //! moves begin and end), `startup::leftover_copies` (what startup finds after a crash).
 
 pub(crate) mod directory_move;

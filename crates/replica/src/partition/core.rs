@@ -120,6 +120,11 @@ impl Core {
         self.current_image()?.confirm(&self.contact, self.config.deletion_guard.as_deref(), self.now())
     }
 
+    /// Whether the metadata is known to be older than this broker's logs.
+    pub fn is_metadata_outdated(&self) -> bool {
+        self.config.deletion_guard.as_deref().is_some_and(|guard| guard.is_metadata_outdated())
+    }
+
     pub fn may_delete_objects(&self) -> bool {
         self.config.deletion_guard.as_ref().is_none_or(|guard| guard.may_delete_objects())
     }

@@ -11,65 +11,33 @@ use std::time::Duration;
 use parking_lot::MutexGuard;
 use raftsman_log::dir::{CheckpointEntry, KeptPartition};
 use raftsman_log::{FlushTicket, Log, LogError};
-use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPartition};
+use raftsman_types::{Offset, TopicId, TopicIdPartition, TopicPartition};
 
-use crate::ReplicaManager;
-use crate::bookkeeping::absent::relies_on_old_files;
 use crate::disk::kept::give_up;
 use crate::disk::log_sync_error;
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
+use crate::publish::Publisher;
+use crate::publish::removing::end_replicas;
+use crate::replicas::Replicas;
 use crate::settings::CurrentImage;
 
-impl ReplicaManager {
-    /// Returns the replicas of deleted or undeleted topics that the metadata expects on this broker, but whose files
-    /// are missing. The caller reports these replicas to the controller, which then stops counting this broker as a
-    /// holder of their records.
-    pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
-        let mut lost = self.inner.absent.files_lost.lock();
-        lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
-        let image = self.inner.core.image();
-        let me = self.inner.core.me();
-        let relied_on = |at: &TopicIdPartition| {
-            let deleted = image.deleted_partition(*at).filter(|state| state.holders().contains(&me));
-            let live = image.partition(*at).filter(|state| relies_on_old_files(&image, *at, state, me));
-            let state = deleted.or(live).filter(|_| !self.is_unreadable(*at) && self.partition(*at).is_none())?;
-            Some((*at, state.partition_epoch))
-        };
-        let relied_on: Vec<_> = lost.iter().filter_map(relied_on).collect();
-        *lost = relied_on.iter().map(|(at, _)| *at).collect();
-        relied_on
-    }
-
-    pub(crate) fn is_kept(&self, at: TopicIdPartition) -> bool {
-        self.inner.directories.iter().any(|directory| directory.kept.has(at))
-    }
-
-    /// Closes the replicas, and returns them with guards that keep the journals from discarding entries. Hold the
-    /// guards until the replicas are flushed, because a journal may have the only copy of a replica's last records.
-    pub(crate) fn end_and_pin_journals(
-        &self,
-        replicas: impl Iterator<Item = TopicIdPartition>,
-    ) -> (Vec<Arc<Partition>>, Vec<MutexGuard<'_, ()>>) {
-        let pins = self.inner.directories.iter().map(|directory| directory.journal_pin.lock()).collect();
-        (self.end(replicas.inspect(|at| self.inner.absent.forget(*at))), pins)
-    }
-
+impl Publisher<'_> {
     /// Closes replicas and renames their directories, so that the topics can be undeleted. A replica is deleted instead
     /// if it cannot be flushed for lack of disk space or file descriptors.
-    pub(crate) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
+    pub fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let mut replicas = replicas.peekable();
         if replicas.peek().is_none() {
             return;
         }
-        let core = &self.inner.core;
-        let (ended, _pins) = self.end_and_pin_journals(replicas);
+        let core = &self.replicas.core;
+        let (ended, _pins) = end_and_pin_journals(self.replicas, replicas);
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
         });
         // Skip failed log directories. The deleted topics' replicas in them are renamed at the next startup.
-        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
+        for directory in self.replicas.directories.online() {
             let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
             let mut whole = Vec::new();
             let mut incomplete = Vec::new();
@@ -101,13 +69,13 @@ impl ReplicaManager {
     /// Reopens the replicas among `partitions` that were kept after their topic's deletion, if the
     /// image assigns them to this broker again.
     pub(super) fn revive(&self, partitions: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
-        let core = &self.inner.core;
-        for directory in self.inner.directories.iter().filter(|d| !d.is_offline() && !d.kept.is_empty()) {
+        let core = &self.replicas.core;
+        for directory in self.replicas.directories.iter().filter(|d| !d.is_offline() && !d.kept.is_empty()) {
             let revived: Vec<_> = partitions.iter().filter_map(|at| self.take_kept(directory, *at, image)).collect();
             if revived.is_empty() {
                 continue;
             }
-            let _exclusive = self.inner.checkpointing.lock();
+            let _exclusive = self.replicas.directories.lock_checkpoints();
             if let Err(error) = directory.files.undelete_partitions(&revived) {
                 directory.fail(core, &error);
                 continue;
@@ -133,10 +101,10 @@ impl ReplicaManager {
         image: &CurrentImage,
     ) -> Option<(TopicPartition, KeptPartition)> {
         let topic = image.topic(at.topic_id)?;
-        if !directory.kept.has(at) || self.partition(at).is_some() {
+        if !directory.kept.has(at) || self.replicas.partitions.responsive(at).is_some() {
             return None;
         }
-        if !topic.partition(at.partition)?.has_replica(self.inner.core.me()) {
+        if !topic.partition(at.partition)?.has_replica(self.replicas.core.me()) {
             return None;
         }
         let files = &directory.files;
@@ -148,7 +116,7 @@ impl ReplicaManager {
         }
         // `free_path` does not move a leftover directory that has no topic id. If one occupies the path, rename it as a
         // stray, so that the kept replica can take its place.
-        if exists(&path) && !directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)) {
+        if exists(&path) && !directory.set_strays_aside(&self.replicas.core, std::slice::from_ref(&path)) {
             return None;
         }
         let kept = directory.kept.take(at)?;
@@ -157,7 +125,7 @@ impl ReplicaManager {
     }
 
     fn reopen(&self, directory: &Arc<Directory>, name: TopicPartition, kept: &KeptPartition, image: &CurrentImage) {
-        let core = &self.inner.core;
+        let core = &self.replicas.core;
         let at = kept.at;
         let settings = image.settings(at.topic_id, &core.config);
         let fs = directory.files.file_system();
@@ -175,13 +143,13 @@ impl ReplicaManager {
             Ok(mut log)
                 if (log.log_start_offset(), log.log_end_offset()) == (kept.log_start_offset, kept.log_end_offset) =>
             {
-                self.inner.memory.grant(&mut log);
+                self.replicas.memory.grant(&mut log);
                 let core = Arc::clone(core);
                 let directory = Arc::clone(directory);
                 let high_watermark = kept.high_watermark;
                 let partition = Partition::new(core, at, name.topic, directory, log, high_watermark, settings);
                 partition.queue_checkpoint();
-                self.inner.partitions.write().insert(at, partition);
+                self.replicas.partitions.insert(partition);
                 return;
             }
             Ok(_) => "some of its segments are missing".to_owned(),
@@ -198,33 +166,43 @@ impl ReplicaManager {
     /// Compares the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes those that can
     /// no longer be undeleted. If the image lists this broker as holding a deleted partition whose files are missing,
     /// adds the partition to `files_lost`, to be reported to the controller.
-    pub(crate) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
-        let me = self.inner.core.me();
+    pub fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
+        let me = self.replicas.core.me();
         let is_needed = |at: &TopicIdPartition| {
             let state = image.deleted_partition(*at).or(image.partition(*at));
-            state.is_some_and(|state| state.has_replica(me)) && self.partition(*at).is_none()
+            state.is_some_and(|state| state.has_replica(me)) && self.replicas.partitions.responsive(*at).is_none()
         };
-        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
+        for directory in self.replicas.directories.online() {
             let over = directory.kept.list(topic).into_iter().filter(|at| !is_needed(at));
             let over: Vec<_> = over.filter_map(|at| directory.kept.take(at)).collect();
             if !over.is_empty() {
                 give_up(&directory.files, &directory.retired, &over);
-                self.inner.core.housekeeping.wake();
+                self.replicas.core.housekeeping.wake();
             }
         }
         let ids = topic.map_or_else(|| image.deleted_topics.keys().copied().collect(), |topic_id| vec![topic_id]);
         for deleted in ids.iter().filter_map(|topic_id| image.deleted_topics.get(topic_id)) {
             for (partition, state) in deleted.topic.partitions.iter().filter(|(_, it)| it.holders().contains(&me)) {
                 let at = TopicIdPartition { topic_id: deleted.topic.id, partition: *partition };
-                if !self.is_kept(at)
-                    && !self.may_be_in_failed_directory(at, state)
-                    && !self.is_in_missing_directory(state)
+                if !self.replicas.directories.has_kept(at)
+                    && !self.replicas.absent.may_be_in_failed_directory(&self.replicas.directories, me, at, state)
+                    && !self.replicas.directories.is_in_missing_directory(me, state)
                 {
-                    self.inner.absent.files_lost.lock().insert(at);
+                    self.replicas.absent.mark_files_lost(at);
                 }
             }
         }
     }
+}
+
+/// Closes the replicas, and returns them with guards that keep the journals from discarding entries. Hold the
+/// guards until the replicas are flushed, because a journal may have the only copy of a replica's last records.
+pub(crate) fn end_and_pin_journals(
+    replicas: &Replicas,
+    ids: impl Iterator<Item = TopicIdPartition>,
+) -> (Vec<Arc<Partition>>, Vec<MutexGuard<'_, ()>>) {
+    let pins = replicas.directories.iter().map(|directory| directory.journal_pin.lock()).collect();
+    (end_replicas(replicas, ids.inspect(|at| replicas.absent.forget(*at))), pins)
 }
 
 fn checkpoint_of(kept: &KeptPartition) -> CheckpointEntry {

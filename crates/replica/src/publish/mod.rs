@@ -3,86 +3,99 @@
 //!
 //! This file makes replicas lead or follow. `creating` and `removing` add and remove replicas, `keeping` keeps those of
 //! deleted topics, and `reconfiguring` applies settings. `isr_changes` counts and logs ISR changes.
+//! `corrupt` handles replicas that cannot be opened, and `moving` starts and cancels moves between log directories.
 
-mod abandoned;
-mod creating;
+pub(crate) mod abandoned;
+mod corrupt;
+pub(crate) mod creating;
 mod isr_changes;
-mod keeping;
+pub(crate) mod keeping;
+pub(crate) mod moving;
 mod reconfiguring;
-mod removing;
+pub(crate) mod removing;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use parking_lot::MutexGuard;
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage, features,
+    BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage, RecoveryState,
+    TopicImage, features,
 };
-use raftsman_metadata::{RecoveryState, TopicImage};
 use raftsman_replication::{LeadershipView, ReplicaView};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
 
-use crate::ReplicaManager;
+use crate::bookkeeping::publishing::{Inspection, PublishState};
 use crate::bookkeeping::watched_peers::unrelated;
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_UNCONFIRMED};
-use crate::manager::PublishState;
+use crate::publish::isr_changes::report_isr_changes;
+use crate::publish::reconfiguring::{reconfigure, reconfigure_all};
+use crate::replicas::Replicas;
 use crate::settings::CurrentImage;
+use crate::startup::absent::find_absent;
+use crate::startup::leftover_copies::resolve_copies;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
-impl ReplicaManager {
-    /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
-    /// follow. Call it with every image, in order, on one thread. The first delta starts from the
-    /// empty image. Images without this broker's latest registration are not applied.
-    pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
-        let mut publishing = self.inner.publishing.lock();
-        if publishing.stopped {
+/// Holds the `publishing` lock. Replicas are added, removed and given their roles only under this lock.
+pub(crate) struct Publisher<'a> {
+    replicas: &'a Replicas,
+    state: MutexGuard<'a, PublishState>,
+}
+
+impl Publisher<'_> {
+    pub fn lock(replicas: &Replicas) -> Publisher<'_> {
+        Publisher { replicas, state: replicas.publishing.lock() }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.state.is_stopped()
+    }
+
+    /// The image to apply. `None` if there is no current one, or if the replicas are stopped.
+    pub fn current_image(&self) -> Option<Arc<CurrentImage>> {
+        self.replicas.core.current_image().filter(|_| !self.is_stopped())
+    }
+
+    /// Applies the next image. `delta` is the difference from the previous call's image.
+    pub fn publish(&mut self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
+        if self.is_stopped() {
             return;
         }
-        let delta = publishing.held_back.take().is_none().then_some(delta);
-        self.apply_if_current(&mut publishing, delta, image);
+        let delta = self.state.take_held_back().is_none().then_some(delta);
+        self.apply_if_current(delta, image);
     }
 
     /// Applies `image` if it has this broker's current registration. `delta` is the difference from
     /// the last applied image, and is computed if it is `None`.
-    fn apply_if_current(
-        &self,
-        publishing: &mut PublishState,
-        delta: Option<&MetadataDelta>,
-        image: &Arc<MetadataImage>,
-    ) {
-        let core = &self.inner.core;
+    fn apply_if_current(&mut self, delta: Option<&MetadataDelta>, image: &Arc<MetadataImage>) {
+        let core = &self.replicas.core;
         let current = CurrentImage::new(image, &core.config, core.broker_epoch());
-        match (current.filter(|_| publishing.resumed_in != Some(core.broker_epoch())), delta) {
-            (Some(current), Some(delta)) => self.apply(publishing, delta, &current),
-            (Some(current), None) => self.apply(publishing, &MetadataDelta::between(&core.image(), image), &current),
+        match (current.filter(|_| self.state.may_apply_in(core.broker_epoch())), delta) {
+            (Some(current), Some(delta)) => self.apply(delta, &current),
+            (Some(current), None) => self.apply(&MetadataDelta::between(&core.image(), image), &current),
             (None, _) => {
-                publishing.held_back = Some(Arc::clone(image));
-                self.end_registration();
+                self.state.hold_back(Arc::clone(image));
+                self.replicas.end_registration();
             }
         }
     }
 
-    /// Invalidates the metadata image that was applied under this broker's previous registration, and makes all
-    /// replicas stop leading and following.
-    pub(crate) fn end_registration(&self) {
-        if self.inner.core.invalidate_image() {
-            self.inner.replicas().iter().for_each(|replica| replica.resign());
-        }
-    }
-
-    fn apply(&self, publishing: &mut PublishState, delta: &MetadataDelta, image: &Arc<CurrentImage>) {
-        let before = self.inner.core.image();
-        let me = self.inner.core.me();
-        self.inner.core.set_image(image);
-        publishing.shared.update(delta, me);
-        self.report_isr_changes(delta, &before, image);
+    fn apply(&mut self, delta: &MetadataDelta, image: &Arc<CurrentImage>) {
+        let before = self.replicas.core.image();
+        let me = self.replicas.core.me();
+        self.replicas.core.set_image(image);
+        self.state.update_shared(delta, me);
+        report_isr_changes(&self.replicas.core, &self.replicas.partitions, delta, &before, image);
         let changes_peers = !delta.brokers.is_empty()
             || delta
                 .partitions
                 .iter()
                 .any(|it| it.before.as_ref().map(|it| &it.replicas) != it.after.as_ref().map(|it| &it.replicas));
         if changes_peers {
-            self.set_unrelated_peers(unrelated(image, me, |peer| publishing.shared.with(peer).next().is_some()));
+            let shares_partition = |peer| self.state.shared_with(peer).next().is_some();
+            self.replicas.streams.set_unrelated_peers(unrelated(image, me, shares_partition));
+            self.replicas.update_streams();
         }
         self.delete_with_topics(delta, image);
         let mut affected: BTreeSet<TopicIdPartition> = delta.partitions.iter().map(|change| change.at).collect();
@@ -95,82 +108,58 @@ impl ReplicaManager {
             // changed.
             let concerns_all = *broker == me || old.map(durability) != new.map(durability);
             let is_led = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| state.leader == Some(me));
-            affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
+            affected.extend(self.state.shared_with(*broker).filter(|at| concerns_all || is_led(at)));
         }
-        self.reconfigure(delta, &before, image, &mut affected);
-        self.inspect_disks_once(publishing, image);
+        reconfigure(self.replicas, delta, &before, image, &mut affected);
+        self.inspect_disks_once(image);
         // Report the image as applied before creating new replicas, because creating thousands takes longer than the
         // session timeout. The report promises that no replica still leads under older metadata, and a replica that
         // does not exist yet cannot break that promise.
-        let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
+        let (existing, new) = affected.into_iter().partition(|at| self.replicas.partitions.contains(*at));
         self.apply_states(&existing, image);
-        self.inner.core.contact.metadata_applied(image.version);
+        self.replicas.core.contact.metadata_applied(image.version);
         self.apply_states(&new, image);
         if changes_peers {
-            self.close_unwatched_streams();
+            self.replicas.streams.close_unwatched();
         }
         delta.deleted_topics.iter().for_each(|topic_id| self.compare_kept(Some(*topic_id), image));
-        self.inner.awaited.update(delta, me);
+        self.replicas.awaited.update(delta, me);
     }
-
-    /// Sets the broker epoch after a new registration. Replicas give up the roles that they had under an earlier epoch.
-    pub fn on_registered(&self, broker_epoch: BrokerEpoch) {
-        self.take_broker_epoch(broker_epoch);
-        self.inner.core.contact.on_registered();
-    }
-
-    fn take_broker_epoch(&self, broker_epoch: BrokerEpoch) {
-        let mut publishing = self.inner.publishing.lock();
-        if publishing.stopped || !self.inner.core.set_broker_epoch(broker_epoch) {
+    /// Makes the replicas give up the roles of an earlier broker epoch, and applies the image that was held back.
+    pub fn take_broker_epoch(&mut self, broker_epoch: BrokerEpoch) {
+        if self.is_stopped() || !self.replicas.core.set_broker_epoch(broker_epoch) {
             return;
         }
-        publishing.disks_inspected = false;
-        self.inner.absent.on_registered();
-        for stream in self.inner.streams.lock().values() {
-            stream.restart();
-        }
-        self.end_registration();
-        if let Some(image) = publishing.held_back.take() {
-            self.apply_if_current(&mut publishing, None, &image);
+        self.state.on_registered();
+        self.replicas.absent.on_registered();
+        self.replicas.streams.restart_all();
+        self.replicas.end_registration();
+        if let Some(image) = self.state.take_held_back() {
+            self.apply_if_current(None, &image);
         }
     }
 
     /// Reconciles the replicas on disk with the metadata, once per broker registration: finds missing replicas and
     /// removes stray ones.
-    fn inspect_disks_once(&self, publishing: &mut PublishState, image: &CurrentImage) {
-        if !publishing.disks_inspected {
-            publishing.disks_inspected = true;
-            let at_start = !std::mem::replace(&mut publishing.was_ever_registered, true);
-            let me = self.inner.core.me();
-            let has_resumed = publishing.resumed_in.take().is_some();
-            if has_resumed {
-                self.reconfigure_all(image);
-            }
-            if at_start || has_resumed {
-                self.begin_generations(image);
-                self.resolve_copies(image);
-            }
-            if at_start {
-                self.inner.awaited.begin(publishing.shared.with(me), image, me);
-            }
-            self.find_absent(image, at_start, has_resumed);
-            self.remove_strays(image);
-            self.compare_kept(None, image);
+    fn inspect_disks_once(&mut self, image: &CurrentImage) {
+        let Some(Inspection { at_start, has_resumed }) = self.state.begin_inspection() else { return };
+        let me = self.replicas.core.me();
+        if has_resumed {
+            reconfigure_all(self.replicas, image);
         }
+        if at_start || has_resumed {
+            self.replicas.directories.begin_generations(&self.replicas.core, image);
+            resolve_copies(self.replicas, image);
+        }
+        if at_start {
+            self.replicas.awaited.begin(self.state.shared_with(me), image, me);
+        }
+        find_absent(self.replicas, image, at_start, has_resumed);
+        self.remove_strays(image);
+        self.compare_kept(None, image);
     }
 
-    /// Every partition of the image with a replica on this broker.
-    pub(crate) fn assigned(&self, image: &MetadataImage) -> Vec<TopicIdPartition> {
-        let me = self.inner.core.me();
-        let mut assigned = Vec::new();
-        for topic in image.topics.values() {
-            let mine = topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me));
-            assigned.extend(mine.map(|(index, _)| TopicIdPartition { topic_id: topic.id, partition: *index }));
-        }
-        assigned
-    }
-
-    pub(crate) fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
+    pub fn apply_states(&mut self, affected: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
         self.delete_moved(affected.iter().copied(), image);
         self.revive(affected, image);
         for at in affected {
@@ -179,23 +168,23 @@ impl ReplicaManager {
             {
                 self.apply_state(*at, topic, state, image);
             }
-            self.update_log_report(*at, image);
+            self.replicas.leaderless.update(&self.replicas.partitions, self.replicas.core.me(), *at, image);
         }
     }
 
     /// Gives a replica its role in the image, and creates it if necessary.
     fn apply_state(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage, image: &CurrentImage) {
-        let core = &self.inner.core;
+        let core = &self.replicas.core;
         let me = core.me();
-        let existing = self.inner.partitions.read().get(&at).cloned();
+        let existing = self.replicas.partitions.get(at);
         if !state.has_replica(me) {
             return;
         }
         let Some(partition) = existing.or_else(|| self.create(at, topic, state, image)) else {
-            return self.report_failed_directory(at, state);
+            return self.replicas.directories.report_failed_directory(&self.replicas.core, at, state);
         };
-        let directory = self.inner.moves.announced(at).unwrap_or(partition.directory().id);
-        if self.may_report_directory(at, state) {
+        let directory = self.replicas.moves.announced(at).unwrap_or(partition.directory().id);
+        if self.replicas.absent.may_report_directory(at, state) {
             core.link.report_replica_directory(
                 at,
                 directory,
@@ -209,16 +198,16 @@ impl ReplicaManager {
         match state.leader {
             Some(leader) if leader == me => {
                 if !partition.lead(view(topic, state, image)) {
-                    self.inner.pending_replicas.lock().insert(at);
+                    self.replicas.pending.insert(at);
                 }
             }
             Some(leader) => {
-                let stream = self.inner.stream(leader, at);
+                let stream = self.replicas.stream(leader, at);
                 if let Some(address) = LeaderAddress::of(image, leader) {
                     stream.set_address(address);
                 }
                 if !partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream) {
-                    self.inner.pending_replicas.lock().insert(at);
+                    self.replicas.pending.insert(at);
                 }
             }
             None => {

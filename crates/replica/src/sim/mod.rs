@@ -48,12 +48,14 @@ use crate::partition::isr_queue::IsrBatch;
 use crate::partition::remote::{CommitBatch, Remote};
 use crate::partition::{CompactionRun, Partition};
 pub use crate::partition::{LeaderInspection, ReplicaInspection};
+use crate::publish::creating::create_pending;
+use crate::publish::removing::replace_diverged;
 use crate::requests::waiters::CommitOutcome;
 use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::{
     AppendError, BoxFuture, Clock, ControllerLink, DeleteRecordsError, HeartbeatOutcome, IsrChange, IsrChangeFailure,
-    IsrChangeResult, OpenError, RecordsDeleted, ReplicaConfig, ReplicaManager, TransactionMarker,
+    IsrChangeResult, OpenError, RecordsDeleted, ReplicaConfig, ReplicaManager, TransactionMarker, startup,
 };
 
 pub struct SteppedReplicas {
@@ -172,7 +174,7 @@ impl SteppedReplicas {
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
         let repair_requests = Arc::default();
         let drivers = ManualDrivers(Arc::downgrade(&repair_requests));
-        let manager = ReplicaManager::open_in(drivers, config, directories, link, clock)?;
+        let manager = ReplicaManager { inner: startup::open(drivers, config, directories, link, clock)? };
         let housekeeping = Housekeeping::new(manager.core());
         let turns = manager.inner.directories.iter().map(|_| None).collect();
         let repair_task =
@@ -267,8 +269,8 @@ impl SteppedReplicas {
     pub fn run_housekeeping(&mut self) {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
-        self.manager.replace_diverged();
-        self.manager.create_pending();
+        replace_diverged(&self.manager.inner);
+        create_pending(&self.manager.inner);
     }
 
     /// Whether there is work for which the housekeeping thread would wake immediately.
@@ -312,7 +314,7 @@ impl SteppedReplicas {
     pub fn step_move(&self) -> bool {
         let inner = &self.manager.inner;
         let due = inner.moves.take_due(inner.core.now());
-        due.map(|due| inner.moves.step(due, &inner.core, &inner.directories)).is_some()
+        due.map(|due| inner.moves.step(due, &inner.core, inner.directories.opened())).is_some()
     }
 
     /// Takes the queued ISR changes as one request for the controller. Returns `None` if none are queued.
@@ -335,15 +337,15 @@ impl SteppedReplicas {
 
     /// Returns the replication streams that should be open. The caller reconnects a broken stream after a pause.
     pub fn wanted_streams(&self) -> Vec<WantedStream> {
-        let streams = self.manager.inner.streams.lock();
+        let streams = self.manager.inner.streams.all();
         let wanted =
-            streams.values().filter_map(|stream| stream.needed_address().map(|address| (stream.leader, address)));
+            streams.iter().filter_map(|stream| stream.needed_address().map(|address| (stream.leader, address)));
         wanted.map(|(leader, address)| WantedStream { leader, host: address.host, port: address.port }).collect()
     }
 
     /// Starts a connection to a leader; `None` if no replica here ever followed that leader.
     pub fn dial(&self, leader: BrokerId) -> Option<FollowerStream> {
-        let stream = self.manager.inner.streams.lock().get(&(leader, 0)).cloned()?;
+        let stream = self.manager.inner.streams.get(leader, 0)?;
         let connection = FollowerConnection::begin(self.manager.core(), &stream);
         let frames = connection.frames();
         Some(FollowerStream { connection, frames })
@@ -354,7 +356,7 @@ impl SteppedReplicas {
     /// # Errors
     /// The gRPC status to send if the frame is addressed to another broker or cluster.
     pub fn accept(&self, first: pb::FollowerFrame) -> Result<AcceptedStream, Status> {
-        let connection = LeaderConnection::open(&self.manager, first)?;
+        let connection = LeaderConnection::open(&self.manager.inner, first)?;
         let frames = connection.frames();
         Ok(AcceptedStream { connection, frames })
     }

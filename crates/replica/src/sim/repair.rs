@@ -13,9 +13,10 @@ use tokio::sync::oneshot;
 use super::SteppedReplicas;
 use crate::BoxFuture;
 use crate::integrity::io::{Connection, RepairIo};
-use crate::manager::Drivers;
+use crate::integrity::peers::range_reply;
 use crate::partition::ScrubError;
 use crate::partition::core::Core;
+use crate::replicas::Drivers;
 
 /// Something that the repair task waits for.
 pub enum RepairRequest {
@@ -82,7 +83,7 @@ impl SteppedReplicas {
     /// # Errors
     /// Why this broker cannot tell whether it has the records.
     pub fn read_range(&self, request: &pb::ReadRangeRequest) -> Result<pb::ReadRangeReply, String> {
-        self.manager.range_reply(request).map_err(|status| status.message().to_owned())
+        range_reply(&self.manager.inner, request).map_err(|status| status.message().to_owned())
     }
 
     /// Scrubs a replica in one step. Returns whether it is online and intact afterwards.

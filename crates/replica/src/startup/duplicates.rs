@@ -13,11 +13,12 @@ use raftsman_metadata::PartitionImage;
 use raftsman_replication::epochs::LogComparison;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 
-use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::incidents::Incident;
+use crate::moves::Moves;
 use crate::partition::Partition;
-use crate::partition::core::Directory;
+use crate::partition::core::{Core, Directory};
+use crate::replicas::Replicas;
 use crate::settings::CurrentImage;
 
 enum Candidate {
@@ -37,91 +38,88 @@ struct UnusedCopy {
     chosen: String,
 }
 
-impl ReplicaManager {
-    /// Chooses one copy of each replica that exists in several log directories. Future replicas are not affected.
-    pub(super) fn resolve_duplicates(&self, image: &CurrentImage) {
-        let core = &self.inner.core;
-        let mut unused = Vec::new();
-        for (at, mut candidates) in self.duplicates() {
-            let state = image.partition(at).or(image.deleted_partition(at));
-            let chosen = candidates.swap_remove(choose(&candidates, state.map(|state| &**state), core.me()));
-            self.inner.partitions.write().remove(&at);
-            if let Candidate::Open(replica) = &chosen {
-                self.inner.moves.forget(replica);
-                replica.set_copied(false);
-                replica.set_settings(&image.settings(at.topic_id, &core.config));
-                self.inner.partitions.write().insert(at, Arc::clone(replica));
-            }
-            unused.extend(candidates.iter().map(|other| self.close_unused(other, &chosen)));
+/// Chooses one copy of each replica that exists in several log directories. Future replicas are not affected.
+pub(super) fn resolve_duplicates(replicas: &Replicas, image: &CurrentImage) {
+    let core = &replicas.core;
+    let mut unused = Vec::new();
+    for (at, mut candidates) in find_duplicates(replicas) {
+        let state = image.partition(at).or(image.deleted_partition(at));
+        let chosen = candidates.swap_remove(choose(&candidates, state.map(|state| &**state), core.me()));
+        replicas.partitions.remove(at);
+        if let Candidate::Open(replica) = &chosen {
+            replicas.moves.forget(replica);
+            replica.set_copied(false);
+            replica.set_settings(&image.settings(at.topic_id, &core.config));
+            replicas.partitions.insert(Arc::clone(replica));
         }
-        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
-            let here = unused.iter().filter(|copy| copy.directory == directory.id);
-            let (redundant, different): (Vec<_>, Vec<_>) = here.partition(|copy| copy.is_redundant);
-            self.delete_redundant(directory, &redundant);
-            self.keep_different(directory, &different);
+        unused.extend(candidates.iter().map(|other| close_unused(&replicas.moves, other, &chosen)));
+    }
+    for directory in replicas.directories.online() {
+        let here = unused.iter().filter(|copy| copy.directory == directory.id);
+        let (redundant, different): (Vec<_>, Vec<_>) = here.partition(|copy| copy.is_redundant);
+        delete_redundant(&replicas.core, directory, &redundant);
+        keep_different(&replicas.core, directory, &different);
+    }
+}
+
+fn find_duplicates(replicas: &Replicas) -> BTreeMap<TopicIdPartition, Vec<Candidate>> {
+    let mut found: BTreeMap<TopicIdPartition, Vec<Candidate>> = BTreeMap::new();
+    for copy in replicas.moves.copies().into_iter().filter(|copy| !copy.is_future()) {
+        found.entry(copy.at).or_default().push(Candidate::Open(copy));
+    }
+    for directory in replicas.directories.iter() {
+        for kept in directory.kept.list(None).into_iter().filter_map(|at| directory.kept.get(at)) {
+            found.entry(kept.at).or_default().push(Candidate::Kept(Arc::clone(directory), kept));
         }
     }
+    found.retain(|at, candidates| {
+        candidates.extend(replicas.partitions.get(*at).map(Candidate::Open));
+        candidates.len() > 1
+    });
+    found
+}
 
-    fn duplicates(&self) -> BTreeMap<TopicIdPartition, Vec<Candidate>> {
-        let mut found: BTreeMap<TopicIdPartition, Vec<Candidate>> = BTreeMap::new();
-        for copy in self.inner.moves.copies().into_iter().filter(|copy| !copy.is_future()) {
-            found.entry(copy.at).or_default().push(Candidate::Open(copy));
+fn close_unused(moves: &Moves, other: &Candidate, chosen: &Candidate) -> UnusedCopy {
+    let offsets = other.offsets();
+    let is_redundant = offsets.is_empty() || (chosen.offsets().start <= offsets.start && chosen.agrees_with(other));
+    match other {
+        Candidate::Open(copy) => {
+            copy.end_copy();
+            moves.forget(copy);
         }
-        for directory in self.inner.directories.iter() {
-            for kept in directory.kept.list(None).into_iter().filter_map(|at| directory.kept.get(at)) {
-                found.entry(kept.at).or_default().push(Candidate::Kept(Arc::clone(directory), kept));
-            }
-        }
-        found.retain(|at, candidates| {
-            candidates.extend(self.inner.partitions.read().get(at).cloned().map(Candidate::Open));
-            candidates.len() > 1
-        });
-        found
-    }
-
-    fn close_unused(&self, other: &Candidate, chosen: &Candidate) -> UnusedCopy {
-        let offsets = other.offsets();
-        let is_redundant = offsets.is_empty() || (chosen.offsets().start <= offsets.start && chosen.agrees_with(other));
-        match other {
-            Candidate::Open(copy) => {
-                copy.end_copy();
-                self.inner.moves.forget(copy);
-            }
-            Candidate::Kept(directory, kept) => {
-                directory.kept.take(kept.at);
-            }
-        }
-        let chosen = format!("{} (offsets {:?})", chosen.path().display(), chosen.offsets());
-        UnusedCopy { directory: other.directory().id, path: other.path(), offsets, is_redundant, chosen }
-    }
-
-    fn delete_redundant(&self, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
-        let core = &self.inner.core;
-        let paths = paths_of(copies);
-        if !paths.is_empty() && directory.retire(core, &paths, Duration::ZERO) {
-            for path in paths {
-                core.incident(Incident::Deleted("another log directory has all their records"), || {
-                    path.display().to_string()
-                });
-            }
+        Candidate::Kept(directory, kept) => {
+            directory.kept.take(kept.at);
         }
     }
+    let chosen = format!("{} (offsets {:?})", chosen.path().display(), chosen.offsets());
+    UnusedCopy { directory: other.directory().id, path: other.path(), offsets, is_redundant, chosen }
+}
 
-    fn keep_different(&self, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
-        if copies.is_empty() {
-            return;
+fn delete_redundant(core: &Core, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
+    let paths = paths_of(copies);
+    if !paths.is_empty() && directory.retire(core, &paths, Duration::ZERO) {
+        for path in paths {
+            core.incident(Incident::Deleted("another log directory has all their records"), || {
+                path.display().to_string()
+            });
         }
-        let renamed = match directory.files.set_strays_aside(&paths_of(copies)) {
-            Ok(renamed) => renamed,
-            Err(error) => return directory.fail(&self.inner.core, &error),
-        };
-        for (UnusedCopy { chosen, offsets, .. }, path) in copies.iter().zip(renamed) {
-            tracing::error!(
-                "a replica is in two log directories: {chosen} is used, and {} (offsets {offsets:?}) is kept because it may \
-                 have other records; compare them with kafka-dump-log",
-                path.display()
-            );
-        }
+    }
+}
+
+fn keep_different(core: &Core, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
+    if copies.is_empty() {
+        return;
+    }
+    let renamed = match directory.files.set_strays_aside(&paths_of(copies)) {
+        Ok(renamed) => renamed,
+        Err(error) => return directory.fail(core, &error),
+    };
+    for (UnusedCopy { chosen, offsets, .. }, path) in copies.iter().zip(renamed) {
+        tracing::error!(
+            "a replica is in two log directories: {chosen} is used, and {} (offsets {offsets:?}) is kept because it may \
+             have other records; compare them with kafka-dump-log",
+            path.display()
+        );
     }
 }
 

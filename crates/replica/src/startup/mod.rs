@@ -1,123 +1,82 @@
-//! Startup and shutdown of the `ReplicaManager` and all its replicas.
+//! Startup and shutdown of the replicas.
 
-mod absent;
+pub(crate) mod absent;
 mod duplicates;
-mod leftover_copies;
+pub(crate) mod leftover_copies;
 pub(crate) mod opening;
 pub(crate) mod parallel_map;
 pub(crate) mod progress;
 pub(crate) mod replicas;
-mod resuming;
+pub(crate) mod resuming;
 
 use std::sync::Arc;
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use raftsman_log::dir::LogDirectory;
 use raftsman_metadata::MetadataImage;
-use tokio::sync::watch;
 
-use crate::background::drivers::Threads;
 use crate::bookkeeping::absent::AbsentReplicas;
 use crate::bookkeeping::awaited::AwaitedReplicas;
+use crate::bookkeeping::corrupt::CorruptReplicas;
+use crate::bookkeeping::directories::LogDirectories;
 use crate::bookkeeping::lag_scans::LagScans;
+use crate::bookkeeping::leader_channels::LeaderChannels;
+use crate::bookkeeping::leader_streams::LeaderStreams;
+use crate::bookkeeping::leaderless::LeaderlessLogs;
+use crate::bookkeeping::partitions::Partitions;
+use crate::bookkeeping::pending::PendingReplicas;
 use crate::disk::log_memory::LogMemory;
-use crate::manager::{Drivers, Replicas};
-use crate::partition::core::{Core, Directories};
-use crate::{Clock, ControllerLink, OpenError, ReplicaConfig, ReplicaManager, SystemClock};
+use crate::partition::core::Core;
+use crate::replicas::{Drivers, Replicas};
+use crate::startup::leftover_copies::take_copies;
+use crate::{Clock, ControllerLink, OpenError, ReplicaConfig};
 
-impl ReplicaManager {
-    /// Opens the replicas in these directories and recovers from an unclean shutdown. Blocks until that is
-    /// done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish) and
-    /// [`on_registered`](ReplicaManager::on_registered) are called. Tasks run on `runtime`.
-    ///
-    /// A directory that is not formatted, or whose files cannot be read, stays offline.
-    ///
-    /// # Errors
-    /// If no directory can be used. A corrupt replica is not an error: see [`corrupt`](ReplicaManager::corrupt).
-    pub fn open(
-        config: ReplicaConfig,
-        directories: Vec<LogDirectory>,
-        link: Arc<dyn ControllerLink>,
-        runtime: tokio::runtime::Handle,
-    ) -> Result<ReplicaManager, OpenError> {
-        let manager = Self::open_in(
-            Threads::on(runtime, config.cleaner),
-            config,
-            directories,
-            link,
-            Arc::new(SystemClock::start()),
-        )?;
-        for threads in manager.inner.directories.iter().filter_map(|directory| directory.io_threads()) {
-            threads.enable();
-        }
-        manager.inner.drivers.start(&manager.inner)?;
-        Ok(manager)
-    }
+/// Opens the replicas without starting background work.
+pub(crate) fn open(
+    drivers: impl Drivers + 'static,
+    config: ReplicaConfig,
+    directories: Vec<LogDirectory>,
+    link: Arc<dyn ControllerLink>,
+    clock: Arc<dyn Clock>,
+) -> Result<Arc<Replicas>, OpenError> {
+    let memory = LogMemory::new(&config);
+    let core = Arc::new(Core::new(config, link, clock));
+    let opened = replicas::open(&core, directories, &memory, drivers.has_threads())?;
+    let inner = Arc::new(Replicas {
+        core,
+        directories: LogDirectories::new(opened.directories, opened.unusable),
+        partitions: Partitions::new(opened.partitions),
+        corrupt: CorruptReplicas::new(opened.corrupt),
+        absent: AbsentReplicas::new(opened.gone, opened.incomplete, opened.flushed_elsewhere),
+        moves: Arc::default(),
+        pending: PendingReplicas::default(),
+        streams: LeaderStreams::default(),
+        memory,
+        lag_scans: LagScans::default(),
+        lag_channels: LeaderChannels::default(),
+        publishing: Mutex::default(),
+        awaited: AwaitedReplicas::default(),
+        leaderless: LeaderlessLogs::default(),
+        clean_shutdown_epoch: opened.clean_shutdown_epoch,
+        drivers: Box::new(drivers),
+    });
+    take_copies(&inner.partitions, &inner.moves, opened.copies);
+    inner.directories.apply_cordons(&inner.core, &MetadataImage::default());
+    Ok(inner)
+}
 
-    /// Opens the replicas without starting background work.
-    pub(crate) fn open_in(
-        drivers: impl Drivers + 'static,
-        config: ReplicaConfig,
-        directories: Vec<LogDirectory>,
-        link: Arc<dyn ControllerLink>,
-        clock: Arc<dyn Clock>,
-    ) -> Result<ReplicaManager, OpenError> {
-        let memory = LogMemory::new(&config);
-        let core = Arc::new(Core::new(config, link, clock));
-        let opened = replicas::open(&core, directories, &memory, drivers.has_threads())?;
-        let manager = ReplicaManager {
-            inner: Arc::new(Replicas {
-                core,
-                directories: Directories::new(opened.directories),
-                reopened: Mutex::default(),
-                moves: Arc::default(),
-                unusable: opened.unusable,
-                absent: AbsentReplicas {
-                    gone: Mutex::new(opened.gone),
-                    incomplete: Mutex::new(opened.incomplete),
-                    flushed_elsewhere: opened.flushed_elsewhere,
-                    ..AbsentReplicas::default()
-                },
-                partitions: RwLock::new(opened.partitions),
-                corrupt: Mutex::new(opened.corrupt),
-                pending_replicas: Mutex::default(),
-                streams: Mutex::default(),
-                memory,
-                lag_scans: LagScans::default(),
-                lag_channels: Default::default(),
-                peers: Mutex::default(),
-                publishing: Mutex::default(),
-                checkpointing: Mutex::default(),
-                awaited: AwaitedReplicas::default(),
-                leaderless: Mutex::default(),
-                stuck_writes: watch::Sender::new(false),
-                has_retained: false.into(),
-                clean_shutdown_epoch: opened.clean_shutdown_epoch,
-                drivers: Box::new(drivers),
-            }),
-        };
-        manager.take_copies(opened.copies);
-        manager.apply_cordons(&MetadataImage::default());
-        Ok(manager)
+/// See [`ReplicaManager::shutdown`](crate::ReplicaManager::shutdown).
+pub(crate) fn shutdown(replicas: &Replicas) -> bool {
+    if !replicas.publishing.lock().stop() {
+        return false;
     }
-
-    /// Fails all waiting requests, flushes and closes all logs, and marks the directories as cleanly closed.
-    /// Blocks; call it after the last request. Returns whether the shutdown was clean.
-    pub fn shutdown(&self) -> bool {
-        {
-            let mut publishing = self.inner.publishing.lock();
-            if std::mem::replace(&mut publishing.stopped, true) {
-                return false;
-            }
-        }
-        self.inner.stop_working();
-        self.inner.drivers.join();
-        self.inner.directories.iter().for_each(|directory| directory.writers.join());
-        self.inner.moves.finish(&self.inner.core, &self.inner.directories);
-        let clean = replicas::close(&self.inner);
-        self.inner.partitions.write().clear();
-        self.inner.reopened.lock().clear();
-        self.inner.core.incidents.log_all(self.inner.core.now());
-        clean
-    }
+    replicas.stop_working();
+    replicas.drivers.join();
+    replicas.directories.iter().for_each(|directory| directory.writers.join());
+    replicas.moves.finish(&replicas.core, replicas.directories.opened());
+    let clean = replicas::close(replicas);
+    replicas.partitions.clear();
+    replicas.directories.close_reopened();
+    replicas.core.incidents.log_all(replicas.core.now());
+    clean
 }

@@ -10,7 +10,7 @@ use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
 use raftsman_metadata::Footprint;
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition, WallTime};
 
-use crate::bookkeeping::absent::{CorruptReplica, OpenFailure, Reopening};
+use crate::bookkeeping::corrupt::{CorruptReplica, OpenFailure, Reopening};
 use crate::disk::log_memory::LogMemory;
 use crate::disk::log_sync_error;
 use crate::partition::Partition;

@@ -2,7 +2,6 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -11,11 +10,13 @@ use raftsman_log::{FlushTicket, Log, LogConfig, LogError, LogOpening};
 use raftsman_types::{BrokerEpoch, DirectoryId, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::background::checkpoints::write_last_checkpoint;
-use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
+use crate::bookkeeping::absent::FlushedElsewhere;
+use crate::bookkeeping::found::FoundReplicas;
+use crate::bookkeeping::partitions::PartitionMap;
 use crate::disk::log_memory::LogMemory;
-use crate::manager::{PartitionMap, Replicas};
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
+use crate::replicas::Replicas;
 use crate::settings::TopicSettings;
 use crate::startup::opening::{Checkpoints, OpenedReplica, Opening, opened_together};
 use crate::startup::parallel_map::parallel_map;
@@ -32,23 +33,6 @@ pub enum OpenError {
     NoDirectory,
     #[error("cannot start a thread: {0}")]
     Thread(#[from] std::io::Error),
-}
-
-/// The replicas found in all log directories.
-pub(crate) struct FoundReplicas {
-    pub directories: Vec<Arc<Directory>>,
-    /// Log directories that could not be opened, plus those in `ReplicaConfig::unusable_directories`.
-    pub unusable: Vec<PathBuf>,
-    pub partitions: PartitionMap,
-    pub corrupt: BTreeMap<TopicIdPartition, CorruptReplica>,
-    /// Copies of replicas that were moving between log directories.
-    pub copies: Vec<Arc<Partition>>,
-    /// Replicas whose data is lost, although the log directory that held them is still online.
-    pub gone: BTreeSet<TopicPartition>,
-    /// Replicas whose creation was interrupted when this broker was killed.
-    pub incomplete: BTreeSet<TopicPartition>,
-    pub flushed_elsewhere: FlushedElsewhere,
-    pub clean_shutdown_epoch: BrokerEpoch,
 }
 
 /// The replicas found in one log directory. Some may be missing if the directory failed while it was being opened.

@@ -6,13 +6,13 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, TopicId, TopicIdPartition};
 use tonic::Status;
 
-use crate::ReplicaManager;
-use crate::partition::core::SendStream;
+use crate::partition::core::{Core, SendStream};
+use crate::replicas::Replicas;
 use crate::wakes::HeldWakes;
 
 /// A leader's end of one follower's connection. It produces and consumes frames, and the caller transports them.
 pub(crate) struct LeaderConnection {
-    manager: ReplicaManager,
+    replicas: Arc<Replicas>,
     send_stream: Arc<SendStream>,
 }
 
@@ -21,19 +21,19 @@ impl LeaderConnection {
     ///
     /// # Errors
     /// The hello is missing, or is addressed to another broker or cluster.
-    pub fn open(manager: &ReplicaManager, mut first: pb::FollowerFrame) -> Result<LeaderConnection, Status> {
-        let hello = check_hello(manager, first.hello.take())?;
+    pub fn open(replicas: &Arc<Replicas>, mut first: pb::FollowerFrame) -> Result<LeaderConnection, Status> {
+        let hello = check_hello(&replicas.core, first.hello.take())?;
         let send_stream =
-            SendStream::new(manager.core(), BrokerId(hello.broker_id), BrokerEpoch(hello.broker_epoch), hello.stream);
-        manager.core().followers.add(&send_stream);
-        manager.core().connection_opened(send_stream.follower);
-        let connection = LeaderConnection { manager: manager.clone(), send_stream };
+            SendStream::new(&replicas.core, BrokerId(hello.broker_id), BrokerEpoch(hello.broker_epoch), hello.stream);
+        replicas.core.followers.add(&send_stream);
+        replicas.core.connection_opened(send_stream.follower);
+        let connection = LeaderConnection { replicas: Arc::clone(replicas), send_stream };
         connection.receive(first);
         Ok(connection)
     }
 
     pub fn frames(&self) -> LeaderFrames {
-        let frame_bytes = self.manager.core().config.frame_bytes;
+        let frame_bytes = self.replicas.core.config.frame_bytes;
         LeaderFrames { send_stream: Arc::clone(&self.send_stream), frame_bytes }
     }
 
@@ -64,13 +64,13 @@ impl LeaderConnection {
         // first.
         if frame.echo > 0 {
             send_stream.on_probe_response(frame.echo);
-            self.manager.on_probe_response();
+            self.replicas.on_probe_response();
         }
     }
 
     /// Logs that the connection broke without the follower ending it.
     pub fn broke(&self, cause: &str) {
-        self.manager.core().connection_lost(self.send_stream.follower, cause);
+        self.replicas.core.connection_lost(self.send_stream.follower, cause);
     }
 
     pub fn on_end(&self) {
@@ -83,7 +83,7 @@ impl LeaderConnection {
             return send_stream.reject(subscribe.subscription, ErrorCode::InvalidRequest, 0);
         };
         let at = TopicIdPartition { topic_id: TopicId(topic_id), partition: subscribe.partition };
-        let Some(partition) = self.manager.partition(at) else {
+        let Some(partition) = self.replicas.partitions.responsive(at) else {
             // This broker has no replica of the partition. It may get one soon, if the follower's metadata is newer
             // than this broker's.
             return send_stream.reject(subscribe.subscription, ErrorCode::NotLeaderOrFollower, 0);
@@ -123,8 +123,7 @@ impl Drop for LeaderFrames {
     }
 }
 
-fn check_hello(manager: &ReplicaManager, hello: Option<pb::Hello>) -> Result<pb::Hello, Status> {
-    let core = manager.core();
+fn check_hello(core: &Core, hello: Option<pb::Hello>) -> Result<pb::Hello, Status> {
     let hello = hello.ok_or_else(|| Status::invalid_argument("the first frame has no hello"))?;
     if hello.leader_id != core.me().0 {
         return Err(Status::failed_precondition(format!(

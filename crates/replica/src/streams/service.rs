@@ -1,41 +1,39 @@
 //! The gRPC service that accepts followers' streams.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures::Stream;
 use raftsman_metadata::Authorizer;
 use raftsman_net::runtime::boxed;
-use raftsman_rpc::Authorized;
-use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::replication_server::Replication;
 use raftsman_rpc::replication::Server;
+use raftsman_rpc::{Authorized, replica as pb};
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::ReplicaManager;
-use crate::consumer_lag::{positions_from_pb, reply_to_pb};
+use crate::consumer_lag::{local_consumer_lag, positions_from_pb, reply_to_pb};
+use crate::integrity::peers::serve_range;
+use crate::replicas::Replicas;
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 
 /// The gRPC service for followers. Add [`server`](ReplicationService::server) to the router of the
 /// inter-broker listener.
 #[derive(Clone)]
 pub struct ReplicationService {
-    manager: ReplicaManager,
-}
-
-impl ReplicaManager {
-    /// The gRPC service for followers of this broker's partitions.
-    pub fn service(&self) -> ReplicationService {
-        ReplicationService { manager: self.clone() }
-    }
+    replicas: Arc<Replicas>,
 }
 
 impl ReplicationService {
+    pub(crate) fn new(replicas: Arc<Replicas>) -> ReplicationService {
+        ReplicationService { replicas }
+    }
+
     /// Returns the gRPC server, wrapped in an authorization check. The HTTP/2 server that hosts it must have stream and
     /// connection flow control windows of at least 1 MiB, so that the acks of many partitions fit.
     pub fn server(self, authorizer: Authorizer) -> Authorized<Server<ReplicationService>> {
-        let manager = self.manager.clone();
-        Authorized::new(Server(self), authorizer, move || manager.inner.core.image())
+        let replicas = Arc::clone(&self.replicas);
+        Authorized::new(Server(self), authorizer, move || replicas.core.image())
     }
 }
 
@@ -52,7 +50,7 @@ impl Replication for ReplicationService {
             .message()
             .await?
             .ok_or_else(|| Status::invalid_argument("the stream ended before its first frame"))?;
-        let connection = LeaderConnection::open(&self.manager, first)?;
+        let connection = LeaderConnection::open(&self.replicas, first)?;
         let stream = LeaderStream { frames: connection.frames() };
         // A separate task receives the acks, so that backpressure on outgoing data does not delay them.
         tokio::spawn(boxed(async move {
@@ -71,12 +69,12 @@ impl Replication for ReplicationService {
     }
 
     async fn read_range(&self, request: Request<pb::ReadRangeRequest>) -> Result<Response<pb::ReadRangeReply>, Status> {
-        self.manager.serve_range(request.into_inner()).await.map(Response::new)
+        serve_range(&self.replicas, request.into_inner()).await.map(Response::new)
     }
 
     async fn unread(&self, request: Request<pb::UnreadRequest>) -> Result<Response<pb::UnreadReply>, Status> {
         let unread =
-            self.manager.local_consumer_lag(positions_from_pb(request.get_ref())?, request.get_ref().parts).await;
+            local_consumer_lag(&self.replicas, positions_from_pb(request.get_ref())?, request.get_ref().parts).await;
         Ok(Response::new(reply_to_pb(&unread)))
     }
 }

@@ -62,7 +62,7 @@ impl Follower {
             ..Default::default()
         }];
         let first = pb::FollowerFrame { hello: Some(hello), subscribe, credit_bytes: 1 << 20, ..Default::default() };
-        let connection = LeaderConnection::open(cluster.manager(1), first).unwrap();
+        let connection = LeaderConnection::open(&cluster.manager(1).inner, first).unwrap();
         let woken = Arc::new(Woken(AtomicBool::new(true)));
         (cluster, Follower { frames: connection.frames(), connection, log_end_offset: 0, woken })
     }

@@ -35,7 +35,7 @@ fn with_four_streams() -> Cluster {
 #[test]
 fn partitions_are_spread_evenly_over_streams_that_reconnect_independently() {
     let cluster = with_four_streams();
-    let streams = Vec::from_iter(cluster.manager(2).inner.streams.lock().values().cloned());
+    let streams = cluster.manager(2).inner.streams.all();
     let sizes = Vec::from_iter(streams.iter().map(|stream| stream.connected().len()));
     assert!(sizes.len() == 4 && sizes.iter().all(|size| (9..=11).contains(size)), "{sizes:?}");
     for stream in streams.iter().rev() {
@@ -53,6 +53,6 @@ fn the_number_of_streams_follows_the_dynamic_setting() {
         let settings = value.into_iter().map(|value| ("num.replica.fetchers".into(), value.into())).collect();
         cluster.controller.change(|image| drop(image.configs.insert(resource.clone(), Arc::new(settings))));
         commit_to_all(&cluster);
-        assert_eq!(cluster.manager(2).inner.streams.lock().len(), streams);
+        assert_eq!(cluster.manager(2).inner.streams.all().len(), streams);
     }
 }

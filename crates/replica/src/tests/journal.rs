@@ -9,6 +9,7 @@ use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::ids;
 use super::moving_directories::broker::{A, Broker, MAX_STEPS, create_topic};
+use crate::publish::keeping::end_and_pin_journals;
 
 const SEGMENT: &str = "/a/orders-0/00000000000000000000.log";
 
@@ -78,7 +79,7 @@ fn the_journal_keeps_the_records_of_a_deleted_replica_until_it_is_closed() {
         let mut broker = journalled();
         (0..steps).for_each(|_| broker.settle());
         let manager = broker.replicas.manager().clone();
-        let _closing = manager.end_and_pin_journals([super::cluster::AT].into_iter());
+        let _closing = end_and_pin_journals(&manager.inner, [super::cluster::AT].into_iter());
         wait_for_turn(&mut broker);
         broker.restart(true);
         broker.check(&format!("after {steps} steps"), "/a");

@@ -209,11 +209,14 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
     let config = ReplicaConfig { recovery_threads: 1, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(3));
     let drivers = Threads::on(runtime.handle().clone(), config.cleaner);
-    let manager = ReplicaManager::open_in(drivers, config, files, link, clock.clone()).unwrap();
+    let manager = ReplicaManager { inner: crate::startup::open(drivers, config, files, link, clock.clone()).unwrap() };
 
     let ids = [4, 3, 1].map(|number| DirectoryId(Uuid([number; 16])));
     assert_eq!(manager.directory_ids(), ids, "in the order of log.dirs");
-    assert_eq!((manager.offline_directories(), &manager.inner.unusable), (1, &vec![PathBuf::from("/data/b")]));
+    assert_eq!(
+        (manager.offline_directories(), manager.inner.directories.unusable()),
+        (1, &[PathBuf::from("/data/b")][..])
+    );
     assert_eq!(manager.partitions(), [1, 3, 4].map(|partition| TopicIdPartition { topic_id: TOPIC, partition }));
     for at in manager.partitions() {
         let state = manager.partition_state(at).unwrap();
@@ -231,7 +234,9 @@ fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
     // Everything runs on this thread, even if the configuration allows more threads.
     let config = ReplicaConfig { recovery_threads: 3, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(1));
-    let manager = ReplicaManager::open_in(ManualDrivers::default(), config, files, link, clock.clone()).unwrap();
+    let manager = ReplicaManager {
+        inner: crate::startup::open(ManualDrivers::default(), config, files, link, clock.clone()).unwrap(),
+    };
     assert_eq!(manager.directory_ids(), DIRECTORIES.map(|(_, number)| DirectoryId(Uuid([number; 16]))));
     assert_eq!(*clock.asked.lock(), [std::thread::current().id(); 4]);
 }

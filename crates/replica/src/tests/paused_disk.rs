@@ -12,6 +12,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::cluster::{AT, idempotent_batch};
 use super::moving_directories::broker::{Broker, PATHS, open_on};
+use crate::startup::resuming::reopen_paused;
 use crate::{Acks, AppendOrigin};
 
 pub(super) fn start(durability: &str) -> Broker {
@@ -60,7 +61,7 @@ fn resume(broker: &mut Broker) -> bool {
     }
     for _ in 0..5 {
         send(broker);
-        manager.reopen_paused();
+        reopen_paused(&manager.inner);
     }
     assert!(!manager.can_resume_directories(), "the controller has not recorded the failure");
     broker.change(|image| {

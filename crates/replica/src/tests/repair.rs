@@ -15,6 +15,8 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::cluster::{AT, Cluster, await_condition};
+use crate::integrity::quarantine::expiry::review_quarantine;
+use crate::integrity::repair::replacing::end_withdrawal;
 use crate::{Acks, AppendOrigin, FetchError, FetchRead, Isolation, RepairStatus, SkipOutcome};
 
 const RECORDS: usize = 12;
@@ -191,7 +193,7 @@ fn a_quarantined_replica_outlives_its_retention_until_its_copy_is_in_sync() {
     cluster.stop(1);
     cluster.boot(2);
     let path = await_status(&cluster, 2, |status| status.quarantine.len() == 1).quarantine.remove(0).path;
-    cluster.manager(2).review_quarantine();
+    review_quarantine(&cluster.manager(2).inner);
     assert_eq!(cluster.manager(2).repair_status().quarantine.len(), 1);
     cluster.boot(1);
     await_condition("the files are removed", || !path.exists());
@@ -229,10 +231,10 @@ fn only_quarantined_files_with_a_verified_copy_give_way_on_a_full_disk() {
         let replica = cluster.manager(2).partition(AT).unwrap();
         assert!(replica.withdraw());
         cluster.controller.elect(1, &[1]);
-        assert!(cluster.manager(2).end_withdrawal(&replica, true));
+        assert!(end_withdrawal(&cluster.manager(2).inner, &replica, true));
     };
     let fill_disk = |cluster: &Cluster| {
-        cluster.manager(2).review_quarantine();
+        review_quarantine(&cluster.manager(2).inner);
         memory.set_capacity(Some(100));
         cluster.manager(2).inner.directories[0].check_space();
         memory.set_capacity(None);
@@ -485,7 +487,7 @@ fn a_new_copy_waits_until_the_quarantine_has_made_space() {
     assert!(replica.withdraw());
     cluster.controller.elect(1, &[1]);
     let received = follower.core().metrics.replicated_in.get();
-    assert!(follower.end_withdrawal(&replica, true));
+    assert!(end_withdrawal(&follower.inner, &replica, true));
     await_condition("records arrive", || follower.core().metrics.replicated_in.get() > received);
     assert_eq!(follower.partition(AT).unwrap().with_open_log(|log| log.log_end_offset()), Some(0));
     drop(paused);

@@ -11,6 +11,7 @@ use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, split_
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::cluster::{AT, Cluster, await_condition, ids, now_ms};
+use crate::integrity::quarantine::expiry::review_quarantine;
 use crate::partition::Partition;
 use crate::{Acks, AppendOrigin};
 
@@ -215,7 +216,7 @@ fn a_gap_between_two_epochs_is_no_truncation() {
     lead_with_new_copy(&mut cluster, value..epoch_end);
     assert_eq!(replica(&cluster, 2).offset_for_leader_epoch(None, epoch).unwrap(), Some((epoch, epoch_end)));
     join(&mut cluster, 3);
-    cluster.manager(3).review_quarantine();
+    review_quarantine(&cluster.manager(3).inner);
     assert_eq!(quarantined(&cluster, 3, "truncated").len(), 0, "no loss is reported");
     assert_eq!(quarantined(&cluster, 3, "replaced").len(), 1, "but the logs could not be compared");
     assert_eq!(kept(&cluster, 3), ["key=stays"]);

@@ -14,6 +14,9 @@ use super::cluster::AT;
 use super::deleted_topics::{delete, directories, undelete};
 use super::moving_directories::broker::{A, B, Broker, create_topic};
 use super::paused_disk::{boot, send, start};
+use crate::integrity::repair::unreadable::give_up_unreadable;
+use crate::integrity::repair::unreadable::reopen_unreadable;
+use crate::startup::resuming::reopen_paused;
 
 const META_PROPERTIES: &str = "/a/meta.properties";
 
@@ -43,8 +46,8 @@ fn set_unreadable(broker: &Broker, paths: &[PathBuf], end: u64) {
 
 fn retry(broker: &mut Broker) {
     broker.clock.0.fetch_add(61_000, Ordering::Relaxed);
-    broker.replicas.manager().reopen_unreadable();
-    broker.replicas.manager().reopen_paused();
+    reopen_unreadable(&broker.replicas.manager().inner);
+    reopen_paused(&broker.replicas.manager().inner);
     broker.settle();
 }
 
@@ -105,7 +108,7 @@ fn with_unreadable_end(replicas: &[i32]) -> Broker {
 fn an_unreadable_replica_is_reported_as_lost_if_the_partition_has_another() {
     let broker = with_unreadable_end(&[1, 2]);
     let manager = broker.replicas.manager();
-    assert_eq!((manager.missing().gone, manager.next_reopening()), ([AT].into(), None));
+    assert_eq!((manager.missing().gone, manager.inner.corrupt.next_reopening()), ([AT].into(), None));
 }
 
 #[test]
@@ -115,9 +118,9 @@ fn only_the_operator_gives_up_a_lasting_read_error() {
     let manager = broker.replicas.manager();
     let finding = manager.repair_status().findings.remove(0);
     assert!(finding.is_unrecoverable && finding.message.contains("skip-corrupt --topic orders"), "{finding:?}");
-    assert_eq!(manager.give_up_unreadable(AT, &(0..99)), None);
+    assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..99)), None);
     assert!(manager.partition(AT).is_none());
-    assert_eq!(manager.give_up_unreadable(AT, &(0..Offset::MAX)), Some(7..Offset::MAX));
+    assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..Offset::MAX)), Some(7..Offset::MAX));
     assert!(send(&mut broker));
 }
 
@@ -160,7 +163,7 @@ fn a_read_error_during_deletes_and_undeletes_loses_no_record() {
             broker.change(|image| undelete(image, "orders"));
         }
         if seed % 3 == 0
-            && let Some(after) = broker.replicas.manager().give_up_unreadable(AT, &(0..Offset::MAX))
+            && let Some(after) = give_up_unreadable(&broker.replicas.manager().inner, AT, &(0..Offset::MAX))
         {
             assert_eq!(after.start, 7, "seed {seed}: offsets would be reused");
             continue;
@@ -179,7 +182,7 @@ fn an_unreadable_replica_is_removed_when_its_deleted_topic_expires() {
     assert!(directories(&broker).contains(&"orders-0".to_owned()));
     broker.change(|image| drop(image.deleted_topics.remove(&AT.topic_id)));
     assert!(!directories(&broker).contains(&"orders-0".to_owned()));
-    assert_eq!(broker.replicas.manager().next_reopening(), None);
+    assert_eq!(broker.replicas.manager().inner.corrupt.next_reopening(), None);
 }
 
 #[test]

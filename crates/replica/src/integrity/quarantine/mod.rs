@@ -2,5 +2,5 @@
 //! log directory. [`expiry`] deletes them when they expire, and [`trimming`] when the disk needs their space.
 
 pub(crate) mod entries;
-mod expiry;
-mod trimming;
+pub(crate) mod expiry;
+pub(crate) mod trimming;

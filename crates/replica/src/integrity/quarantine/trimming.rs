@@ -13,145 +13,151 @@ use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::entries::{Entry, size_of_entry};
-use crate::ReplicaManager;
+use crate::bookkeeping::directories::LogDirectories;
+use crate::integrity::blocking::blocking;
 use crate::integrity::io::PAGE_BYTES;
 use crate::integrity::peers::{Peer, RangeResponse};
-use crate::partition::core::Directory;
+use crate::integrity::quarantine::expiry::awaits_copy;
+use crate::partition::core::{Core, Directory};
+use crate::replicas::Replicas;
 
 /// The minimum time until records that the leader lacked, or whose comparison keeps failing, are compared again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A comparison that cannot continue pauses for this multiple of its duration.
 const BACKOFF_FACTOR: u32 = 10;
 
-impl ReplicaManager {
-    /// Compares one segment of each entry whose space is needed. Returns whether more can be done immediately.
-    pub(crate) async fn trim_quarantine(&self) -> bool {
-        let core = &self.inner.core;
-        let manager = self.clone();
-        let mut has_more = false;
-        for (directory, mut entry) in self.blocking(move || manager.entries_to_trim()).await {
-            let began = core.now();
-            let trimmed = self.trim_segment(&directory, &mut entry).await;
-            entry.failures = if trimmed.is_ok() { 0 } else { entry.failures.saturating_add(1) };
-            match trimmed {
-                Ok(true) => has_more = true,
-                ended => {
-                    if let Err(reason) = &ended {
-                        tracing::debug!(partition = %entry.files.at, "cannot compare the quarantine with the leader: {reason}");
-                    }
-                    let backoff = core.now().since(began) * BACKOFF_FACTOR;
-                    entry.trim_from = 0;
-                    entry.trim_at = core.now() + if entry.is_retried() { backoff } else { backoff + RECHECK_INTERVAL };
+/// Compares one segment of each entry whose space is needed. Returns whether more can be done immediately.
+pub(crate) async fn trim_quarantine(replicas: &Arc<Replicas>) -> bool {
+    let core = &replicas.core;
+    let shared = Arc::clone(replicas);
+    let mut has_more = false;
+    for (directory, mut entry) in
+        blocking(&*replicas.drivers, move || entries_to_trim(&shared.core, &shared.directories)).await
+    {
+        let began = core.now();
+        let trimmed = trim_segment(replicas, &directory, &mut entry).await;
+        entry.failures = if trimmed.is_ok() { 0 } else { entry.failures.saturating_add(1) };
+        match trimmed {
+            Ok(true) => has_more = true,
+            ended => {
+                if let Err(reason) = &ended {
+                    tracing::debug!(partition = %entry.files.at, "cannot compare the quarantine with the leader: {reason}");
                 }
-            }
-            directory.quarantine.update(entry);
-        }
-        has_more
-    }
-
-    fn entries_to_trim(&self) -> Vec<(Arc<Directory>, Entry)> {
-        let mut due = Vec::new();
-        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
-            let mut entries = directory.quarantine.entries();
-            let copied = entries.iter().filter(|entry| self.awaits_copy(entry.files.at)).map(|entry| entry.bytes).sum();
-            entries.retain(|entry| entry.may_trim(self.inner.core.now()));
-            if !entries.is_empty() && directory.is_short_of(copied) {
-                due.extend(entries.into_iter().map(|entry| (Arc::clone(directory), entry)));
+                let backoff = core.now().since(began) * BACKOFF_FACTOR;
+                entry.trim_from = 0;
+                entry.trim_at = core.now() + if entry.is_retried() { backoff } else { backoff + RECHECK_INTERVAL };
             }
         }
-        due
+        directory.quarantine.update(entry);
     }
+    has_more
+}
 
-    /// Trims the entry's next segment. Returns whether the leader may also have the following one.
-    async fn trim_segment(&self, directory: &Arc<Directory>, entry: &mut Entry) -> Result<bool, String> {
-        let core = &self.inner.core;
-        core.deletion_permit().ok_or("deletion is suspended")?;
-        let at = entry.files.at;
-        let id = core.image().partition(at).and_then(|state| state.leader).ok_or("there is none")?;
-        let mut leader = (id != core.me()).then(|| Peer::new(self, id));
-        // An empty read shows whether the leader is available, before a whole segment is read.
-        let leader_start = self.read_leader(&mut leader, at, 0..0).await?.log_start;
-        let fs = Arc::clone(directory.files.file_system());
-        let path = directory.files.quarantine_path(&entry.files);
-        let from = entry.trim_from;
-        // A leader of an older release does not report its log start offset.
-        let replica = self.partition(at);
-        let start = self.blocking(move || replica.map_or(0, |replica| replica.log_end().start)).await.max(leader_start);
-        let segment = self.blocking(move || QuarantinedSegment::read(&*fs, &path, from)).await;
-        let Some(segment) = segment.map_err(|error| error.to_string())? else { return Ok(false) };
-        let (end, agrees) = self.compare_with_leader(&mut leader, &entry.files, &segment, start).await?;
-        entry.trim_from = segment.bounds.end;
-        if end > segment.bounds.start {
-            let directory = Arc::clone(directory);
-            let files = entry.files.clone();
-            let removed = self.blocking(move || {
-                let removed = segment.remove_below(&**directory.files.file_system(), end);
-                directory.check_space();
-                removed.map(|()| size_of_entry(&directory.files, &files))
-            });
-            let before = std::mem::replace(&mut entry.bytes, removed.await.map_err(|error| error.to_string())?);
-            tracing::info!(
-                partition = %format_args!("{}-{}", entry.files.topic, at.partition),
-                bytes = before.saturating_sub(entry.bytes),
-                "disk space is short: removed the records below offset {end} from quarantine, because broker {id} has them"
-            );
+fn entries_to_trim(core: &Core, directories: &LogDirectories) -> Vec<(Arc<Directory>, Entry)> {
+    let mut due = Vec::new();
+    for directory in directories.online() {
+        let mut entries = directory.quarantine.entries();
+        let copied = entries.iter().filter(|entry| awaits_copy(core, entry.files.at)).map(|entry| entry.bytes).sum();
+        entries.retain(|entry| entry.may_trim(core.now()));
+        if !entries.is_empty() && directory.is_short_of(copied) {
+            due.extend(entries.into_iter().map(|entry| (Arc::clone(directory), entry)));
         }
-        Ok(agrees)
     }
+    due
+}
 
-    /// Returns the offset below which the leader has the quarantined records, and whether nothing in the segment
-    /// contradicts the leader's log. The records below `log_start` are deleted.
-    async fn compare_with_leader(
-        &self,
-        leader: &mut Option<Peer<'_>>,
-        files: &Quarantined,
-        segment: &QuarantinedSegment,
-        log_start: Offset,
-    ) -> Result<(Offset, bool), String> {
-        let end = if segment.bounds.end == Offset::MAX { segment.end_offset() } else { segment.bounds.end };
-        let mut next = log_start.clamp(segment.bounds.start, end);
-        // The log start offset says nothing about truncated records, which belong to another history.
-        let mut confirmed = if files.kind == QuarantineKind::Truncated { segment.bounds.start } else { next };
-        while next < end {
-            let Some(copy) = self.read_leader(leader, files.at, next..end).await?.copy else {
-                return Ok((confirmed, false));
-            };
-            if !copy.offsets.contains(&next) {
-                return Err(format!("its log does not include offset {next}"));
-            }
-            for batch in split_batches(copy.batches, false) {
-                let batch = batch.ok().filter(|batch| batch.crc_is_valid()).ok_or("it has sent a corrupt batch")?;
-                let header = batch.header();
-                // Two logs that have the same leader epoch at an offset have the same history up to it.
-                match segment.epoch_of(header.last_offset()) {
-                    Some(epoch) if epoch == header.partition_leader_epoch => confirmed = header.next_offset(),
-                    Some(_) => return Ok((confirmed, false)),
-                    None => {}
-                }
-            }
-            next = copy.offsets.end;
-        }
-        // Replaced segments are expected to have records that the leader's compaction has removed.
-        Ok((if files.kind == QuarantineKind::Replaced { end } else { confirmed }, true))
+/// Trims the entry's next segment. Returns whether the leader may also have the following one.
+async fn trim_segment(replicas: &Replicas, directory: &Arc<Directory>, entry: &mut Entry) -> Result<bool, String> {
+    let core = &replicas.core;
+    core.deletion_permit().ok_or("deletion is suspended")?;
+    let at = entry.files.at;
+    let id = core.image().partition(at).and_then(|state| state.leader).ok_or("there is none")?;
+    let mut leader = (id != core.me()).then(|| Peer::new(replicas, id));
+    // An empty read shows whether the leader is available, before a whole segment is read.
+    let leader_start = read_leader(replicas, &mut leader, at, 0..0).await?.log_start;
+    let fs = Arc::clone(directory.files.file_system());
+    let path = directory.files.quarantine_path(&entry.files);
+    let from = entry.trim_from;
+    // A leader of an older release does not report its log start offset.
+    let replica = replicas.partitions.responsive(at);
+    let start = blocking(&*replicas.drivers, move || replica.map_or(0, |replica| replica.log_end().start))
+        .await
+        .max(leader_start);
+    let segment = blocking(&*replicas.drivers, move || QuarantinedSegment::read(&*fs, &path, from)).await;
+    let Some(segment) = segment.map_err(|error| error.to_string())? else { return Ok(false) };
+    let (end, agrees) = compare_with_leader(replicas, &mut leader, &entry.files, &segment, start).await?;
+    entry.trim_from = segment.bounds.end;
+    if end > segment.bounds.start {
+        let directory = Arc::clone(directory);
+        let files = entry.files.clone();
+        let removed = blocking(&*replicas.drivers, move || {
+            let removed = segment.remove_below(&**directory.files.file_system(), end);
+            directory.check_space();
+            removed.map(|()| size_of_entry(&directory.files, &files))
+        });
+        let before = std::mem::replace(&mut entry.bytes, removed.await.map_err(|error| error.to_string())?);
+        tracing::info!(
+            partition = %format_args!("{}-{}", entry.files.topic, at.partition),
+            bytes = before.saturating_sub(entry.bytes),
+            "disk space is short: removed the records below offset {end} from quarantine, because broker {id} has them"
+        );
     }
+    Ok(agrees)
+}
 
-    /// Reads from the leader's log, unless it has known corruption. `leader` is `None` if this broker leads.
-    async fn read_leader(
-        &self,
-        leader: &mut Option<Peer<'_>>,
-        at: TopicIdPartition,
-        offsets: Range<Offset>,
-    ) -> Result<RangeResponse, String> {
-        const NOT_INTACT: &str = "its replica is not intact";
-        if let Some(peer) = leader {
-            let response = peer.read(at, offsets).await?;
-            return Ok(response.is_intact.then_some(response).ok_or(NOT_INTACT)?);
-        }
-        let replica = self.partition(at).filter(|_| !self.inner.core.findings.has_any(at)).ok_or(NOT_INTACT)?;
-        let read = move || {
-            let copy = replica.read_range(offsets, PAGE_BYTES).map_err(|error| error.to_string())?;
-            Ok(RangeResponse { copy, is_intact: true, log_start: replica.log_end().start })
+/// Returns the offset below which the leader has the quarantined records, and whether nothing in the segment
+/// contradicts the leader's log. The records below `log_start` are deleted.
+async fn compare_with_leader(
+    replicas: &Replicas,
+    leader: &mut Option<Peer<'_>>,
+    files: &Quarantined,
+    segment: &QuarantinedSegment,
+    log_start: Offset,
+) -> Result<(Offset, bool), String> {
+    let end = if segment.bounds.end == Offset::MAX { segment.end_offset() } else { segment.bounds.end };
+    let mut next = log_start.clamp(segment.bounds.start, end);
+    // The log start offset says nothing about truncated records, which belong to another history.
+    let mut confirmed = if files.kind == QuarantineKind::Truncated { segment.bounds.start } else { next };
+    while next < end {
+        let Some(copy) = read_leader(replicas, leader, files.at, next..end).await?.copy else {
+            return Ok((confirmed, false));
         };
-        self.blocking(read).await
+        if !copy.offsets.contains(&next) {
+            return Err(format!("its log does not include offset {next}"));
+        }
+        for batch in split_batches(copy.batches, false) {
+            let batch = batch.ok().filter(|batch| batch.crc_is_valid()).ok_or("it has sent a corrupt batch")?;
+            let header = batch.header();
+            // Two logs that have the same leader epoch at an offset have the same history up to it.
+            match segment.epoch_of(header.last_offset()) {
+                Some(epoch) if epoch == header.partition_leader_epoch => confirmed = header.next_offset(),
+                Some(_) => return Ok((confirmed, false)),
+                None => {}
+            }
+        }
+        next = copy.offsets.end;
     }
+    // Replaced segments are expected to have records that the leader's compaction has removed.
+    Ok((if files.kind == QuarantineKind::Replaced { end } else { confirmed }, true))
+}
+
+/// Reads from the leader's log, unless it has known corruption. `leader` is `None` if this broker leads.
+async fn read_leader(
+    replicas: &Replicas,
+    leader: &mut Option<Peer<'_>>,
+    at: TopicIdPartition,
+    offsets: Range<Offset>,
+) -> Result<RangeResponse, String> {
+    const NOT_INTACT: &str = "its replica is not intact";
+    if let Some(peer) = leader {
+        let response = peer.read(at, offsets).await?;
+        return Ok(response.is_intact.then_some(response).ok_or(NOT_INTACT)?);
+    }
+    let replica =
+        replicas.partitions.responsive(at).filter(|_| !replicas.core.findings.has_any(at)).ok_or(NOT_INTACT)?;
+    let read = move || {
+        let copy = replica.read_range(offsets, PAGE_BYTES).map_err(|error| error.to_string())?;
+        Ok(RangeResponse { copy, is_intact: true, log_start: replica.log_end().start })
+    };
+    blocking(&*replicas.drivers, read).await
 }

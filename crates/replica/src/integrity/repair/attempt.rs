@@ -12,11 +12,13 @@ use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
-use crate::ReplicaManager;
+use crate::integrity::blocking::blocking;
 use crate::integrity::findings::{Obstacle, SegmentKey, fails_widely};
 use crate::integrity::io::PAGE_BYTES;
 use crate::integrity::peers::Peer;
+use crate::integrity::repair::recopy::{hand_over, recopy};
 use crate::partition::Partition;
+use crate::replicas::Replicas;
 
 /// How many attempts, or about five minutes, a leader waits for an intact successor before it uses batches that were
 /// compacted differently. The other replicas may be gone, or unable to catch up until the leader is repaired.
@@ -25,7 +27,7 @@ const MAX_SUCCESSOR_ATTEMPTS: u32 = 35;
 type SharedRepair = Arc<Mutex<SegmentRepair>>;
 
 pub(super) struct Attempt<'a> {
-    pub manager: &'a ReplicaManager,
+    pub replicas: &'a Arc<Replicas>,
     pub key: SegmentKey,
     pub repair: Option<SharedRepair>,
     /// The offsets that the operator has allowed the repair to skip if no replica or object has them intact.
@@ -64,14 +66,14 @@ impl Attempt<'_> {
             (repair.missing(), repair.restores_original())
         };
         if !missing.is_empty() || !restores_original {
-            self.manager.inner.core.findings.confirm(self.key, missing.clone());
+            self.replicas.core.findings.confirm(self.key, missing.clone());
             if sources.has_handed_over {
                 // The repair must continue before a preferred leader election returns the leadership.
-                self.manager.inner.core.findings.reset_attempts(self.key);
+                self.replicas.core.findings.reset_attempts(self.key);
                 return Err(waiting("the leadership is moving to an intact replica"));
             }
             if let Some(leader) = target.state.leader.filter(|leader| sources.intact.contains(leader)) {
-                self.manager.recopy(&target.partition, &target.state, leader).await?;
+                recopy(self.replicas, &target.partition, &target.state, leader).await?;
                 self.record_repair(&target.partition);
                 return Ok(Vec::new());
             }
@@ -81,7 +83,7 @@ impl Attempt<'_> {
         }
         let skipped = if missing.is_empty() { missing } else { self.give_up(&target, sources).await? };
         self.swap(&target).await?;
-        let findings = &self.manager.inner.core.findings;
+        let findings = &self.replicas.core.findings;
         let name = target.partition.name();
         if skipped.is_empty() {
             tracing::info!(partition = %name, "repaired the segment that begins at offset {}", self.key.1);
@@ -98,7 +100,7 @@ impl Attempt<'_> {
     /// Whether to wait until this replica can be copied from an intact leader. Batches that were compacted differently
     /// are the last resort, because they can bring deleted keys back.
     fn awaits_intact_leader(&self, target: &Target, sources: &Sources) -> bool {
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         let is_overdue =
             target.state.leader == Some(core.me()) && core.findings.failed_attempts(self.key) >= MAX_SUCCESSOR_ATTEMPTS;
         (!sources.intact.is_empty() || sources.unavailable.is_some()) && !is_overdue
@@ -107,12 +109,12 @@ impl Attempt<'_> {
     /// Scans the segment, or reuses an earlier attempt's scan. Returns the repair target, or `None`
     /// if there is nothing to repair.
     async fn examine(&mut self) -> Result<Option<Target>, Obstacle> {
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         let (at, offset) = self.key;
-        let Some(partition) = self.manager.inner.partitions.read().get(&at).cloned() else { return Ok(None) };
+        let Some(partition) = self.replicas.partitions.get(at) else { return Ok(None) };
         let replica = Arc::clone(&partition);
         let earlier = self.repair.clone();
-        let located = self.manager.blocking(move || {
+        let located = blocking(&*self.replicas.drivers, move || {
             let has_settings = replica.snapshot().leader_epoch != LeaderEpoch::NONE;
             replica.with_open_log(|log| {
                 let earlier = earlier.filter(|repair| log.update_repair(&mut repair.lock()));
@@ -129,7 +131,7 @@ impl Attempt<'_> {
         let state = state.ok_or_else(|| waiting("the broker has no current metadata"))?;
         if self.repair.is_none() {
             let replica = Arc::clone(&partition);
-            let scanned = self.manager.blocking(move || scan(&replica, base_offset)).await;
+            let scanned = blocking(&*self.replicas.drivers, move || scan(&replica, base_offset)).await;
             self.repair =
                 scanned.map_err(|error| self.on_error(&partition, &error))?.map(|it| Arc::new(Mutex::new(it)));
         }
@@ -147,7 +149,7 @@ impl Attempt<'_> {
     /// Takes the log directory offline if it has reached the daily repair limit and another replica
     /// is in sync. Returns whether it did.
     fn fail_worn_directory(&self, partition: &Partition, state: &PartitionImage) -> bool {
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         let directory = partition.directory();
         let repairs = core.findings.repairs_within_day(directory.id, core.now());
         let setting = node::LOG_REPAIR_MAX_SEGMENTS_PER_DAY;
@@ -165,13 +167,13 @@ impl Attempt<'_> {
     /// Asks the other replicas, and then object storage, for the missing records. If this broker is the leader, it also
     /// transfers the leadership to the first in-sync replica that reports no corruption.
     async fn fetch(&mut self, target: &Target) -> Result<Sources, Obstacle> {
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         let state = &target.state;
         let mut sources = Sources::default();
         let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
         others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
-            let mut peer = Peer::new(self.manager, id);
+            let mut peer = Peer::new(self.replicas, id);
             let mut wanted = target.repair.lock().missing();
             // Even if no offsets are missing, request an empty range to learn whether the peer's replica is intact. A
             // leader transfers its leadership only to an intact peer, and a follower copies the whole log only from an
@@ -195,7 +197,8 @@ impl Attempt<'_> {
                 if response.is_intact {
                     sources.intact.push(id);
                     if may_succeed && !sources.has_handed_over {
-                        sources.has_handed_over = self.manager.hand_over(&target.partition, state, id).await;
+                        sources.has_handed_over =
+                            hand_over(&self.replicas.core, &*self.replicas.drivers, &target.partition, state, id).await;
                     }
                 }
                 wanted.extend(self.fill(target, range, response.copy).await?);
@@ -223,7 +226,7 @@ impl Attempt<'_> {
         copy: Option<CopiedRange>,
     ) -> Result<Option<Range<Offset>>, Obstacle> {
         let Some(copy) = copy.filter(|copy| copy.offsets.end > range.start) else { return Ok(None) };
-        self.manager.inner.core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
+        self.replicas.core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
         let rest = copy.offsets.end..range.end;
         let directory = Arc::clone(target.partition.directory());
         let size = copy.batches.len() as u64;
@@ -244,7 +247,7 @@ impl Attempt<'_> {
         }
         let lost = self.on_disk(target, |repair| repair.relabel().map(|()| repair.missing())).await?;
         let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(lost) };
-        let core = Arc::clone(&self.manager.inner.core);
+        let core = Arc::clone(&self.replicas.core);
         core.findings.confirm(self.key, lost.clone());
         if !self.may_skip.as_ref().is_some_and(|allowed| allowed.start <= first.start && last.end <= allowed.end) {
             return Err(Obstacle::NoIntactCopy);
@@ -267,9 +270,9 @@ impl Attempt<'_> {
     async fn swap(&mut self, target: &Target) -> Result<(), Obstacle> {
         let partition = Arc::clone(&target.partition);
         let repair = Arc::clone(&target.repair);
-        let core = Arc::clone(&self.manager.inner.core);
+        let core = Arc::clone(&self.replicas.core);
         let size = repair.lock().size();
-        let swapped = self.manager.blocking(move || {
+        let swapped = blocking(&*self.replicas.drivers, move || {
             if !partition.directory().fits_above_reserve(size) {
                 return Ok(None);
             }
@@ -289,8 +292,7 @@ impl Attempt<'_> {
         work: impl FnOnce(&mut SegmentRepair) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Obstacle> {
         let repair = Arc::clone(&target.repair);
-        self.manager
-            .blocking(move || work(&mut repair.lock()))
+        blocking(&*self.replicas.drivers, move || work(&mut repair.lock()))
             .await
             .map_err(|error| self.on_error(&target.partition, &error.into()))
     }
@@ -302,7 +304,7 @@ impl Attempt<'_> {
         // A missing or corrupt file need not be a disk failure: retention, compaction or a truncation may have changed
         // the files during the repair.
         let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_corruption());
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         let directory = partition.directory();
         let is_gone = |log: &Log| directory.files.file_system().exists(log.directory()).is_ok_and(|exists| !exists);
         let is_offline = partition.with_open_log(|log| log.offline_error().is_some() || is_gone(log)) == Some(true);
@@ -320,7 +322,7 @@ impl Attempt<'_> {
     }
 
     fn record_repair(&self, partition: &Partition) {
-        let core = &self.manager.inner.core;
+        let core = &self.replicas.core;
         core.findings.repaired.fetch_add(1, Ordering::Relaxed);
         core.findings.record_repair(partition.directory().id, core.now());
     }

@@ -10,9 +10,9 @@ use raftsman_types::Offset;
 
 use super::pacer::{Pacer, SEGMENT_COST_BYTES};
 use super::schedule::{ScrubProgress, rank};
-use crate::manager::Replicas;
 use crate::partition::core::{Core, Directory};
 use crate::partition::{Partition, ScrubError};
+use crate::replicas::Replicas;
 
 /// The delay after startup before scrubbing begins, because a restarted broker needs its disk bandwidth to catch up
 /// with its leaders. Capped at the scrub interval.
@@ -56,7 +56,7 @@ pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replic
             return;
         }
         if wait.is_zero() {
-            let Some(replicas) = inner.upgrade().map(|inner| inner.replicas()) else { return };
+            let Some(replicas) = inner.upgrade().map(|inner| inner.partitions.sorted()) else { return };
             progress = Pass::new(core, directory, progress).run(replicas);
         }
     }

@@ -14,8 +14,11 @@ use raftsman_types::{Offset, TopicIdPartition};
 use super::aborted::AbortedFilter;
 use super::keys::{HashedRecord, KeyScan};
 use super::pacer::Pacer;
+use crate::bookkeeping::directories::LogDirectories;
+use crate::integrity::repair::repair_status;
+use crate::partition::core::Core;
 use crate::partition::{ConsumerView, LogExtent, Partition, ScrubError};
-use crate::{Corruption, RepairStatus, ReplicaManager};
+use crate::replicas::Replicas;
 
 /// The time budget of one `verify` call. When it is used up, the call finishes its current segment and returns.
 const CALL_DURATION: Duration = Duration::from_secs(1);
@@ -114,99 +117,83 @@ pub struct DirectoryScrub {
     pub is_overdue: bool,
 }
 
-impl ReplicaManager {
-    pub fn scrub_status(&self) -> ScrubStatus {
-        let scrubber = &self.inner.core.scrubber;
-        let now = self.inner.core.wall_time();
-        let interval = scrubber.settings().interval;
-        let progress = scrubber.progress.lock().clone();
-        let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline()).map(|directory| {
-            let progress = progress.get(&directory.id);
-            DirectoryScrub {
-                path: directory.path.clone(),
-                age: progress.and_then(|progress| progress.completed_age(now)),
-                is_overdue: progress
-                    .zip(interval)
-                    .is_some_and(|(progress, interval)| progress.is_overdue(now, interval)),
-            }
-        });
-        let read_bytes = scrubber.read_bytes.get();
-        let rebuilt_files = scrubber.rebuilt_files.get();
-        ScrubStatus { interval, directories: directories.collect(), read_bytes, rebuilt_files }
-    }
-
-    /// Like [`repair_status`](Self::repair_status), but also lists the files that a scrub could not read.
-    pub fn integrity_status(&self) -> RepairStatus {
-        let mut status = self.repair_status();
-        let failures = self.inner.core.scrubber.failures.lock().clone();
-        for (at, message) in failures {
-            let topic = self.inner.partitions.read().get(&at).map(|replica| Arc::clone(&replica.topic));
-            match topic {
-                Some(topic) => {
-                    status.findings.push(Corruption { at, topic, offsets: None, is_unrecoverable: false, message })
-                }
-                None => drop(self.inner.core.scrubber.failures.lock().remove(&at)),
-            }
+/// See [`ReplicaManager::scrub_status`](crate::ReplicaManager::scrub_status).
+pub(crate) fn scrub_status(core: &Core, directories: &LogDirectories) -> ScrubStatus {
+    let scrubber = &core.scrubber;
+    let now = core.wall_time();
+    let interval = scrubber.settings().interval;
+    let progress = scrubber.progress.lock().clone();
+    let directories = directories.online().map(|directory| {
+        let progress = progress.get(&directory.id);
+        DirectoryScrub {
+            path: directory.path.clone(),
+            age: progress.and_then(|progress| progress.completed_age(now)),
+            is_overdue: progress.zip(interval).is_some_and(|(progress, interval)| progress.is_overdue(now, interval)),
         }
-        status
-    }
+    });
+    let read_bytes = scrubber.read_bytes.get();
+    let rebuilt_files = scrubber.rebuilt_files.get();
+    ScrubStatus { interval, directories: directories.collect(), read_bytes, rebuilt_files }
+}
 
-    /// Verifies the replicas in `steps`, in order. Stops after about a second, so there may be fewer results than
-    /// steps. Blocks on the disk. With `describe_only`, reads no data and reports only each log's offsets, size and
-    /// known problems.
-    pub fn verify(&self, steps: &[VerifyStep], bytes_per_second: u64, describe_only: bool) -> Vec<Verified> {
-        let scrubber = &self.inner.core.scrubber;
-        let findings = self.repair_status().findings;
-        let deadline = Instant::now() + CALL_DURATION;
-        let mut pacer = Pacer::new(0);
-        let mut pace = |bytes| {
-            !pacer.count(bytes) || pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause))
+/// See [`ReplicaManager::verify`](crate::ReplicaManager::verify).
+pub(crate) fn verify(
+    replicas: &Replicas,
+    steps: &[VerifyStep],
+    bytes_per_second: u64,
+    describe_only: bool,
+) -> Vec<Verified> {
+    let scrubber = &replicas.core.scrubber;
+    let findings = repair_status(replicas).findings;
+    let deadline = Instant::now() + CALL_DURATION;
+    let mut pacer = Pacer::new(0);
+    let mut pace = |bytes| {
+        !pacer.count(bytes) || pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause))
+    };
+    let mut results = Vec::new();
+    for step in steps {
+        let mut verified = Verified { next_offset: step.next_offset, ..Verified::default() };
+        let finding = findings.iter().filter(|finding| finding.at == step.at).max_by_key(|it| it.is_unrecoverable);
+        let replica = replicas.partitions.responsive(step.at).and_then(|replica| Some((replica.extent()?, replica)));
+        verified.extent = replica.as_ref().map(|(extent, _)| *extent).unwrap_or_default();
+        verified.extent.size_bytes += replica.as_ref().map_or(0, |(_, replica)| replica.examined_bytes());
+        verified.problem = match (finding, replica) {
+            (Some(finding), _) if finding.is_unrecoverable => {
+                Some(VerifyProblem::Unrecoverable(finding.message.clone()))
+            }
+            (Some(finding), _) => Some(VerifyProblem::Corrupt(finding.message.clone())),
+            (None, None) => Some(ScrubError::Offline.into()),
+            (None, Some((_, replica))) if describe_only => {
+                verified.view = Some(replica.consumer_view());
+                None
+            }
+            // This replica cannot be compared until its high watermark reaches the end of the range, because only
+            // committed records are certain to be the same on all replicas.
+            (None, Some((LogExtent { high_watermark, .. }, _))) if high_watermark < step.compared.end => {
+                Some(VerifyProblem::Unavailable(format!("it has caught up only to offset {high_watermark}")))
+            }
+            (None, Some((_, replica))) => {
+                if step.next_offset == 0 && step.key_scan.is_none() {
+                    scrubber.failures.lock().remove(&step.at);
+                }
+                let outcome = match &step.key_scan {
+                    Some(scan) => verified.scan_keys(&replica, step, scan, deadline, &mut pace),
+                    None => verified.advance(&replica, step, deadline, &mut pace),
+                };
+                outcome.err().map(Into::into)
+            }
         };
-        let mut results = Vec::new();
-        for step in steps {
-            let mut verified = Verified { next_offset: step.next_offset, ..Verified::default() };
-            let finding = findings.iter().filter(|finding| finding.at == step.at).max_by_key(|it| it.is_unrecoverable);
-            let replica = self.partition(step.at).and_then(|replica| Some((replica.extent()?, replica)));
-            verified.extent = replica.as_ref().map(|(extent, _)| *extent).unwrap_or_default();
-            verified.extent.size_bytes += replica.as_ref().map_or(0, |(_, replica)| replica.examined_bytes());
-            verified.problem = match (finding, replica) {
-                (Some(finding), _) if finding.is_unrecoverable => {
-                    Some(VerifyProblem::Unrecoverable(finding.message.clone()))
-                }
-                (Some(finding), _) => Some(VerifyProblem::Corrupt(finding.message.clone())),
-                (None, None) => Some(ScrubError::Offline.into()),
-                (None, Some((_, replica))) if describe_only => {
-                    verified.view = Some(replica.consumer_view());
-                    None
-                }
-                // This replica cannot be compared until its high watermark reaches the end of the range, because only
-                // committed records are certain to be the same on all replicas.
-                (None, Some((LogExtent { high_watermark, .. }, _))) if high_watermark < step.compared.end => {
-                    Some(VerifyProblem::Unavailable(format!("it has caught up only to offset {high_watermark}")))
-                }
-                (None, Some((_, replica))) => {
-                    if step.next_offset == 0 && step.key_scan.is_none() {
-                        scrubber.failures.lock().remove(&step.at);
-                    }
-                    let outcome = match &step.key_scan {
-                        Some(scan) => verified.scan_keys(&replica, step, scan, deadline, &mut pace),
-                        None => verified.advance(&replica, step, deadline, &mut pace),
-                    };
-                    outcome.err().map(Into::into)
-                }
-            };
-            results.push(verified);
-            if step.key_scan.is_some() {
-                // One scan can fill a response, often with fewer bytes than the pacer reads between two pauses.
-                pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause));
-                break;
-            }
-            if Instant::now() >= deadline {
-                break;
-            }
+        results.push(verified);
+        if step.key_scan.is_some() {
+            // One scan can fill a response, often with fewer bytes than the pacer reads between two pauses.
+            pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause));
+            break;
         }
-        results
+        if Instant::now() >= deadline {
+            break;
+        }
     }
+    results
 }
 
 impl From<ScrubError> for VerifyProblem {
