@@ -127,6 +127,8 @@ public final class Blocks {
         var partition = new TopicPartition(topic, 0);
         var consumer = consumer(bootstrap, partition);
         var offsets = Map.of(partition, new OffsetAndMetadata(0));
+        // Asynchronous commits fail until the client has found the coordinator.
+        consumer.commitSync(offsets);
         return () -> {
             for (int sent = 1; sent < COMMITS_PER_WAIT; sent++) {
                 consumer.commitAsync(offsets, (committed, error) -> exitOn(error));
