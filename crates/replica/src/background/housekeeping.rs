@@ -18,8 +18,7 @@ use crate::startup::resuming::reopen_paused;
 use crate::wakes::HeldWakes;
 
 /// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
-/// throttled replication streams, and sends pending high watermark updates. It also flushes the records that no
-/// acknowledgement waits for, which limits what a power loss can remove with `durability=written`.
+/// throttled replication streams, and sends pending high watermark updates.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// The time limit for removing deleted replicas' files in one run, so that other housekeeping is not delayed.
 const REMOVAL_TIME: Duration = Duration::from_millis(25);

@@ -6,6 +6,17 @@ use raftsman_types::MonotonicTime;
 
 use super::flush_pacing::{FlushPacing, JournalWrite, MAX_DEPTH};
 
+/// How long records that no ack waits for stay unflushed. This limits what a power loss can remove with
+/// `durability=written`.
+const PERIODIC_FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// An entry of a [`FlushQueue`].
+pub(crate) trait FlushEntry {
+    /// Called when the entry's periodic flush is due. Returns false if it is queued for another flush already.
+    /// Must not block.
+    fn on_periodic_flush_due(&self) -> bool;
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FlushUrgency {
     /// Flush immediately, because an ack may be waiting.
@@ -27,6 +38,9 @@ pub(crate) struct FlushQueue<T> {
 
 struct QueueState<T> {
     dirty: Vec<T>,
+    /// The entries that join `dirty` together at `periodic_due`.
+    periodic: Vec<T>,
+    periodic_due: Option<MonotonicTime>,
     /// Whether a thread waits for the next group commit.
     has_waiter: bool,
     /// Whether that thread waits for something to flush.
@@ -43,6 +57,8 @@ impl<T> Default for FlushQueue<T> {
     fn default() -> FlushQueue<T> {
         let state = QueueState {
             dirty: Vec::new(),
+            periodic: Vec::new(),
+            periodic_due: None,
             has_waiter: false,
             sleeping: false,
             pausing: false,
@@ -59,12 +75,34 @@ impl<T> Default for FlushQueue<T> {
     }
 }
 
-impl<T> FlushQueue<T> {
+impl<T: FlushEntry> FlushQueue<T> {
     /// Queues a partition for flushing. Call [`wake`](FlushQueue::wake) afterwards.
     pub fn push(&self, dirty: T) {
         let mut state = self.state.lock();
         if !state.stop {
             state.dirty.push(dirty);
+        }
+    }
+
+    /// Queues a partition for the next periodic flush. The flush threads keep that deadline themselves, so that no other
+    /// log directory can delay it.
+    pub fn push_periodic(&self, dirty: T, now: MonotonicTime) {
+        let mut state = self.state.lock();
+        if state.stop {
+            return;
+        }
+        state.periodic.push(dirty);
+        if state.periodic_due.is_none() {
+            state.periodic_due = Some(now + PERIODIC_FLUSH_INTERVAL);
+            drop(state);
+            self.wake.notify_one();
+        }
+    }
+
+    fn add_periodic_if_due(&self, state: &mut QueueState<T>, now: MonotonicTime) {
+        if state.periodic_due.take_if(|due| *due <= now).is_some() {
+            state.dirty.extend(state.periodic.drain(..).filter(T::on_periodic_flush_due));
+            self.urgent.store(!state.dirty.is_empty(), Ordering::Release);
         }
     }
 
@@ -92,15 +130,22 @@ impl<T> FlushQueue<T> {
         }
     }
 
-    /// Makes the flush threads exit once they have flushed the partitions that are already queued.
+    /// Makes the flush threads exit once they have taken the partitions whose flushes are due. Later flushes are dropped.
     pub fn stop(&self) {
-        self.state.lock().stop = true;
+        let mut state = self.state.lock();
+        state.stop = true;
+        let periodic = std::mem::take(&mut state.periodic);
+        drop(state);
+        drop(periodic);
         self.wake.notify_one();
         self.wake_spare.notify_all();
     }
 
-    pub fn take(&self) -> Vec<T> {
-        self.take_from(&mut self.state.lock())
+    /// Removes and returns the entries whose flushes are due, without waiting.
+    pub fn take(&self, now: MonotonicTime) -> Vec<T> {
+        let mut state = self.state.lock();
+        self.add_periodic_if_due(&mut state, now);
+        self.take_from(&mut state)
     }
 
     fn take_from(&self, state: &mut QueueState<T>) -> Vec<T> {
@@ -131,26 +176,33 @@ impl<T> FlushQueue<T> {
         now: impl Fn() -> MonotonicTime,
     ) -> Option<Vec<T>> {
         loop {
+            let begins = now();
+            self.add_periodic_if_due(state, begins);
+            let until_periodic = state.periodic_due.map(|due| due.since(begins));
             if state.dirty.is_empty() {
                 if state.stop {
                     return None;
                 }
                 state.sleeping = true;
-                self.wake.wait(state);
+                self.sleep(state, until_periodic);
+                state.sleeping = false;
                 continue;
             }
-            let begins = now();
             let delay = state.pacing.delay(begins, state.stop || self.urgent.load(Ordering::Acquire));
             if delay == Some(Duration::ZERO) {
                 state.pacing.begin(begins);
                 return Some(self.take_from(state));
             }
             state.pausing = true;
-            match delay {
-                Some(delay) => drop(self.wake.wait_for(state, delay)),
-                None => self.wake.wait(state),
-            }
+            self.sleep(state, delay.into_iter().chain(until_periodic).min());
             state.pausing = false;
+        }
+    }
+
+    fn sleep(&self, state: &mut MutexGuard<'_, QueueState<T>>, timeout: Option<Duration>) {
+        match timeout {
+            Some(timeout) => drop(self.wake.wait_for(state, timeout)),
+            None => self.wake.wait(state),
         }
     }
 
@@ -189,6 +241,12 @@ mod tests {
 
     use super::*;
     use crate::disk::flush_pacing::DELAYED_FLUSH_INTERVAL;
+
+    impl FlushEntry for u8 {
+        fn on_periodic_flush_due(&self) -> bool {
+            true
+        }
+    }
 
     fn push(queue: &FlushQueue<u8>, dirty: u8, urgency: FlushUrgency) {
         queue.push(dirty);
@@ -234,6 +292,20 @@ mod tests {
         let later = || if clock.swap(true, Ordering::Relaxed) { began + DELAYED_FLUSH_INTERVAL } else { began };
         assert_eq!(queue.next(later).unwrap(), [2]);
         assert!(clock.load(Ordering::Relaxed), "it was asked again after a pause");
+    }
+
+    #[test]
+    fn periodic_flushes_begin_together_without_a_wake_and_not_with_other_flushes() {
+        let queue = FlushQueue::default();
+        let at = MonotonicTime::from_millis;
+        queue.push_periodic(1, at(0));
+        queue.push_periodic(2, at(50));
+        push(&queue, 3, FlushUrgency::Urgent);
+        assert_eq!(queue.next(|| at(99)).unwrap(), [3]);
+        queue.end(at(99), None);
+        let has_slept = AtomicBool::new(false);
+        let clock = || if has_slept.swap(true, Ordering::Relaxed) { at(100) } else { at(99) };
+        assert_eq!(queue.next(clock).unwrap(), [1, 2]);
     }
 
     #[test]

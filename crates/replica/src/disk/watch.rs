@@ -116,7 +116,7 @@ impl DiskWatch {
         self.notice_gap(&mut state, now);
         let took = state.waited(since, now);
         if took >= self.max_wait {
-            state.on_probation_until = Some(now + self.probation(took));
+            state.on_probation_until = state.on_probation_until.max(Some(now + self.probation(took)));
         }
     }
 
@@ -270,6 +270,18 @@ mod tests {
             }
             assert!(watch.is_hung(at(10_000), Duration::ZERO));
         }
+    }
+
+    #[test]
+    fn a_short_stall_does_not_shorten_the_probation_after_a_long_one() {
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
+        watch.on_flush_start(Segments, at(0));
+        watch.on_flush_start(Journal, at(22_000));
+        assert!(is_stalled(&watch, 24_900));
+        watch.on_flush_end(Segments, at(25_000));
+        watch.on_flush_end(Journal, at(25_000));
+        assert!(is_stalled(&watch, 49_999));
+        assert!(!is_stalled(&watch, 50_000));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
-use crate::disk::flush_queue::FlushUrgency;
+use crate::disk::flush_queue::{FlushEntry, FlushUrgency};
 use crate::disk::log_sync_error;
 use crate::partition::core::{Core, Directory};
 use crate::subscriptions::spread::stream_of;
@@ -238,8 +238,8 @@ impl Partition {
         }
     }
 
-    /// Schedules the flush after a write. If a flush is needed now, queues it. Otherwise the next housekeeping
-    /// tick does, together with those of all other logs.
+    /// Schedules the flush after a write. If a flush is needed now, queues it. Otherwise it is part of the log
+    /// directory's next periodic flush.
     pub(super) fn flush_in_time(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,
@@ -257,8 +257,8 @@ impl Partition {
         }
         if flush {
             self.queue_flush_with(urgency);
-        } else if !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-            self.core.housekeeping.leader(Arc::clone(self));
+        } else if !self.periodic_flush_queued.swap(true, Ordering::AcqRel) {
+            self.directory().flushes.push_periodic(Arc::clone(self), self.core.now());
         }
     }
 
@@ -294,6 +294,13 @@ impl Partition {
         } else if is_new {
             wake_soon(directory, |directory| directory.flushes.wake(FlushUrgency::Delayed));
         }
+    }
+}
+
+impl FlushEntry for Arc<Partition> {
+    fn on_periodic_flush_due(&self) -> bool {
+        self.periodic_flush_queued.store(false, Ordering::Release);
+        !self.flush_queued.swap(true, Ordering::AcqRel)
     }
 }
 

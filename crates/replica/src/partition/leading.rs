@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
+use crate::disk::flush_queue::FlushUrgency;
 use crate::partition::core::SendStream;
 use crate::requests::waiters::CommitOutcome;
 
@@ -175,7 +176,7 @@ impl Partition {
 
     /// Runs the replica's timers. A move between log directories temporarily freezes the flushed offset that the
     /// replica reports. This ends a freeze that has lasted too long. It also repeats a pending request for a higher
-    /// leader epoch, ticks the replica's state machine, and queues a flush of any unflushed records.
+    /// leader epoch, ticks the replica's state machine, and schedules a flush of any unflushed records.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
@@ -189,8 +190,7 @@ impl Partition {
             self.step_follower(&mut state, FollowerEvent::Tick, None);
         }
         if state.log.flushed_offset() < state.log.log_end_offset() {
-            drop(state);
-            self.queue_flush();
+            self.flush_in_time(state, self.core.wall_time(), FlushUrgency::Urgent);
         }
     }
 

@@ -81,6 +81,7 @@ pub(crate) struct Partition {
     /// Requests with acks=1 that wait for this leader's flush.
     flush_waiters: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
+    periodic_flush_queued: AtomicBool,
     write_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
     /// Whether a read has found a corrupt index, which `flush_or_release` then rebuilds. It is
@@ -223,6 +224,7 @@ impl Partition {
             commits: Mutex::default(),
             flush_waiters: Mutex::default(),
             flush_queued: AtomicBool::new(false),
+            periodic_flush_queued: AtomicBool::new(false),
             write_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
             has_corrupt_index: AtomicBool::new(false),

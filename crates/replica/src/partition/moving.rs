@@ -252,6 +252,7 @@ impl Partition {
         drop(state);
         // A flush that waits in the old directory's queue never runs if that directory has just gone offline.
         self.flush_queued.store(false, Ordering::Release);
+        self.periodic_flush_queued.store(false, Ordering::Release);
         self.queue_flush();
         Ok(Some(old_path))
     }

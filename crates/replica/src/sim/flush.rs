@@ -31,7 +31,7 @@ impl SteppedReplicas {
     pub fn begin_journal_flushes(&self) -> Vec<Flush> {
         let mut flushes = Vec::new();
         for directory in self.manager.inner.directories.iter() {
-            let dirty = directory.flushes.take();
+            let dirty = directory.flushes.take(self.manager.core().now());
             if !dirty.is_empty() && !directory.is_offline() {
                 let round = JournalRound::begin(self.manager.core(), directory, dirty);
                 flushes.extend(round.map(Round::Journal).map(Flush));
@@ -45,7 +45,7 @@ impl SteppedReplicas {
     pub fn begin_segment_flushes(&self) -> Vec<Flush> {
         let mut flushes = Vec::new();
         for directory in self.manager.inner.directories.iter() {
-            let dirty = directory.segment_flushes.take();
+            let dirty = directory.segment_flushes.take(self.manager.core().now());
             if !directory.is_offline() {
                 let round = SegmentRound::begin(self.manager.core(), directory, dirty.into_iter());
                 flushes.extend(round.map(Round::Segments).map(Flush));

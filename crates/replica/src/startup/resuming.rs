@@ -52,7 +52,7 @@ fn reopen_directory(replicas: &Replicas, paused: &Directory) -> bool {
     let directory = paused.path.display();
     for queue in [&paused.flushes, &paused.segment_flushes] {
         queue.stop();
-        drop(queue.take());
+        drop(queue.take(replicas.core.now()));
     }
     paused.turns.stop();
     paused.writers.join();

@@ -1,6 +1,7 @@
 //! Tests when a topic with `durability=written` is flushed.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use raftsman_metadata::ConfigResource;
 
@@ -20,7 +21,7 @@ fn written_topic() -> Broker {
     broker
 }
 
-/// Appends a record and runs the flushes that it has queued, without a housekeeping tick. Returns the high watermark
+/// Appends a record and runs the flushes that it has queued, without advancing the clock. Returns the high watermark
 /// and the flushed offset.
 fn append(broker: &mut Broker, value: &str) -> (i64, i64) {
     broker.replicas.manager().append(AT, batch(&[value]), Acks::All, AppendOrigin::Client).unwrap();
@@ -40,10 +41,12 @@ fn written_durability_acknowledges_records_that_the_kernel_has() {
 }
 
 #[test]
-fn a_written_topic_survives_a_power_loss_after_the_next_tick() {
+fn a_written_topic_survives_a_power_loss_after_100_ms_even_if_housekeeping_is_blocked() {
     let mut broker = written_topic();
-    append(&mut broker, "b");
     broker.settle();
+    append(&mut broker, "b");
+    broker.clock.0.fetch_add(100, Ordering::Relaxed);
+    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
     broker.restart(true);
     assert_eq!(broker.values(), ["a", "b"]);
 }
