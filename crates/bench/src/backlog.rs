@@ -11,8 +11,9 @@ use crate::scratch::forget_segments;
 use crate::setup::{add_tls_listeners, create_topic};
 
 const TOPIC: &str = "backlog";
-/// The reads of one round. The first fills the page cache for the others.
-const READS: [&str; 3] = ["from the disk", "from the page cache", "from the page cache, with TLS"];
+/// The reads of one round. The first fills the page cache. Raftsman verifies most batches again in the second, and
+/// can then send them without a copy, like those that it has just written.
+const READS: [&str; 4] = ["from the disk", "from the page cache", "from the page cache again", "the same with TLS"];
 
 /// One node with its backlog.
 struct Side {
@@ -34,7 +35,7 @@ impl Side {
     }
 
     /// Returns the CPU seconds per gigabyte for each of the [`READS`].
-    fn read(&self) -> Result<[f64; 3]> {
+    fn read(&self) -> Result<[f64; 4]> {
         let gigabytes = (self.records * RECORD_BYTES) as f64 / 1e9;
         let read = |access: &Access| -> Result<f64> {
             let load = BulkLoad { cluster: &self.cluster, access, topic: TOPIC, records: self.records };
@@ -42,7 +43,7 @@ impl Side {
         };
         forget_segments(&self.cluster.nodes[0].data().join(format!("{TOPIC}-0")))?;
         let plain = self.cluster.access();
-        Ok([read(&plain)?, read(&plain)?, read(&self.encrypted)?])
+        Ok([read(&plain)?, read(&plain)?, read(&plain)?, read(&self.encrypted)?])
     }
 }
 
