@@ -108,7 +108,7 @@ impl Partition {
     }
 
     /// Begins this log's part of a group commit in `directory`, and returns whether acks depend on it. After
-    /// [`GroupFlush::Files`], the replica still counts as queued, and the caller must pass it on for a
+    /// [`GroupFlush::Files`], the replica counts as queued, and the caller must pass it on for a
     /// [segment flush](Self::begin_segment_flush).
     pub fn begin_group_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(GroupFlush, bool)> {
         let mut state = self.lock_for_flush(directory)?;
@@ -119,9 +119,7 @@ impl Partition {
             Role::Idle => Some(GroupFlush::Files),
             _ => state.log.begin_group_flush(),
         };
-        if !matches!(flush, Some(GroupFlush::Files)) {
-            self.flush_queued.store(false, Ordering::Release);
-        }
+        self.flush_queued.store(matches!(flush, Some(GroupFlush::Files)), Ordering::Release);
         Some((flush?, state.is_flush_awaited()))
     }
 
@@ -284,8 +282,10 @@ impl Partition {
     }
 
     pub(super) fn queue_flush_with(self: &Arc<Self>, urgency: FlushUrgency) {
-        let directory = self.directory();
         let is_new = !self.flush_queued.swap(true, Ordering::AcqRel);
+        // Read the directory second. A move changes it and then clears the flag, so the flag never stays set for an
+        // entry in the old directory's queue.
+        let directory = self.directory();
         if is_new {
             directory.flushes.push(Arc::clone(self));
         }
@@ -300,7 +300,8 @@ impl Partition {
 impl FlushEntry for Arc<Partition> {
     fn on_periodic_flush_due(&self) -> bool {
         self.periodic_flush_queued.store(false, Ordering::Release);
-        !self.flush_queued.swap(true, Ordering::AcqRel)
+        // Do not set `flush_queued`. The replica may have moved, and then this directory must not hold up its flushes.
+        !self.flush_queued.load(Ordering::Acquire)
     }
 }
 

@@ -1,12 +1,13 @@
 //! Tests when a topic with `durability=written` is flushed.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use raftsman_metadata::ConfigResource;
 
 use super::cluster::{AT, batch};
-use super::moving_directories::broker::Broker;
+use super::moving_directories::broker::{A, Broker, MAX_STEPS};
 use crate::{Acks, AppendOrigin};
 
 fn set_durability(broker: &mut Broker, durability: &str) {
@@ -49,4 +50,26 @@ fn a_written_topic_survives_a_power_loss_after_100_ms_even_if_housekeeping_is_bl
     broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
     broker.restart(true);
     assert_eq!(broker.values(), ["a", "b"]);
+}
+
+#[test]
+fn a_written_topic_is_still_flushed_after_moving_off_a_directory_that_then_fails() {
+    let mut broker = written_topic();
+    broker.move_to("/b").unwrap();
+    // The last append leaves a periodic flush in the old directory.
+    let has_moved = (0..MAX_STEPS).any(|_| {
+        broker.settle();
+        append(&mut broker, "during the move");
+        broker.replicas.step_move();
+        broker.place() == Path::new("/b")
+    });
+    assert!(has_moved);
+    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+    let replicas = Arc::clone(&broker.replicas.manager().inner);
+    replicas.directories.iter().find(|directory| directory.id == A).unwrap().fail(&replicas.core, &"a test");
+    broker.settle();
+
+    let (end, _) = append(&mut broker, "after it");
+    broker.settle();
+    assert_eq!(broker.replicas.manager().partition_state(AT).unwrap().flushed_offset, end);
 }
