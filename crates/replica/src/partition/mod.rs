@@ -183,14 +183,12 @@ impl Partition {
         if is_named {
             report_corruption_at_open(&core, at, &topic, &log);
         }
-        let activity = core.activity.clone();
         let partition = Arc::new_cyclic(|partition| Partition {
             at,
             traffic: core.metrics.topic(&topic),
             topic,
             directory: ReplicaDirectory::new(directory),
             future_path: (!is_named).then(|| log.directory().to_owned()),
-            core,
             settings: RwLock::new(settings),
             state: WatchedMutex::new(
                 ReplicaState {
@@ -219,8 +217,9 @@ impl Partition {
                     remote: RemoteState::default(),
                 },
                 partition.clone(),
-                activity,
+                core.activity.clone(),
             ),
+            core,
             commits: Mutex::default(),
             flush_waiters: Mutex::default(),
             flush_queued: AtomicBool::new(false),
