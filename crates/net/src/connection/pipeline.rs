@@ -10,8 +10,8 @@ use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 
 /// The in-flight requests of one connection, in order of arrival.
 ///
-/// As in Kafka, a request normally starts only when all earlier requests are complete. Consecutive Produce requests are
-/// the exception: they append in order, but wait for replication concurrently.
+/// As in Kafka, a request normally starts only when all earlier requests are complete. Produce and OffsetCommit requests
+/// are the exception: they append in order, but wait for replication concurrently.
 ///
 /// A reply with a throttle time mutes the pipeline for that time: running requests continue, but no new request starts.
 pub(crate) struct Pipeline {
