@@ -128,7 +128,7 @@ async fn attempt_repair(
     // Drop the unfinished repairs of replicas that no longer have any known corruption, for example because they
     // were copied again from their leaders.
     repairs.retain(|(at, _), _| findings.has_any(*at));
-    let mut attempt = Attempt { replicas: replicas, key, repair: repairs.remove(&key), may_skip };
+    let mut attempt = Attempt { replicas, key, repair: repairs.remove(&key), may_skip };
     let obstacle = match attempt.run().await {
         Ok(skipped) => {
             findings.remove(key);
