@@ -13,7 +13,7 @@ use std::sync::Arc;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
-use raftsman_log::{GroupFlush, Log, LogConfig, LogError, PendingCommit};
+use raftsman_log::{FlushTicket, GroupFlush, JournalTicket, Log, LogConfig, LogError, PendingCommit};
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::compaction::{compacted, keyed, limits, pass};
@@ -39,7 +39,19 @@ struct Replica {
 }
 
 /// A group commit that has begun.
-type Round = (Vec<Option<GroupFlush>>, PendingCommit);
+type Round = (Vec<Option<Ticket>>, PendingCommit);
+
+enum Ticket {
+    Journal(JournalTicket),
+    Files(Box<FlushTicket>),
+}
+
+fn begin_flush(log: &mut Log) -> Option<Ticket> {
+    match log.begin_group_flush()? {
+        GroupFlush::Journal(ticket) => Some(Ticket::Journal(ticket)),
+        GroupFlush::Files => log.begin_flush().map(Box::new).map(Ticket::Files),
+    }
+}
 
 struct World {
     fs: MemoryFs,
@@ -137,13 +149,13 @@ impl World {
 
     /// Runs one group commit. The step `between` runs after the flushes begin and before the journal is written.
     fn flush_around(&mut self, between: Step) -> Outcome {
-        let tickets: Vec<_> = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
+        let tickets: Vec<_> = self.replicas.iter_mut().map(|replica| begin_flush(&mut replica.log)).collect();
         between(self)?;
         self.finish_round((tickets, self.files.journal().begin_commit()))
     }
 
     fn begin_round(&mut self) -> Round {
-        let tickets = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
+        let tickets = self.replicas.iter_mut().map(|replica| begin_flush(&mut replica.log)).collect();
         (tickets, self.files.journal().begin_commit())
     }
 
@@ -157,11 +169,14 @@ impl World {
         let commit = self.files.journal().finish_commit(commit)?;
         for (replica, ticket) in self.replicas.iter_mut().zip(tickets) {
             replica.flushed.end = match ticket {
-                Some(GroupFlush::Journal(ticket)) => {
+                Some(Ticket::Journal(ticket)) => {
                     self.journalled_flushes += 1;
                     replica.log.complete_journalled(ticket, &commit)?
                 }
-                Some(GroupFlush::Files) => replica.log.flush(NOW)?,
+                Some(Ticket::Files(ticket)) => {
+                    let _kept = ticket.sync();
+                    replica.log.complete_flush(*ticket)?
+                }
                 None => replica.log.flushed_offset(),
             };
         }
