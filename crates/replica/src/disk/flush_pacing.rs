@@ -41,7 +41,7 @@ pub(crate) struct JournalWrite {
 #[derive(Debug, Default)]
 pub(super) struct FlushPacing {
     running: usize,
-    /// Whether the newest group commit is running, and is not known to write only to the journal.
+    /// Whether the newest group commit is running, and has not allowed an overlap. Syncs of segments never do.
     is_exclusive: bool,
     last_began: Option<MonotonicTime>,
     /// The durations of the last writes that began alone, and their lower quartile. The longer ones may have waited for
@@ -88,7 +88,7 @@ impl FlushPacing {
         self.last_began = Some(now);
     }
 
-    /// Records that the newest group commit writes only to the journal.
+    /// Records that the newest group commit has added its frame to the journal, so that the next one may begin.
     pub fn allow_overlap(&mut self, now: MonotonicTime) -> JournalWrite {
         self.is_exclusive = false;
         JournalWrite { began: now, depth: (self.running > 1).then(|| self.depth(now)) }

@@ -206,8 +206,8 @@ impl<T: FlushEntry> FlushQueue<T> {
         }
     }
 
-    /// Lets the next group commit begin before the caller's has ended, if the disk is slow. Call this only if the
-    /// caller's writes nothing but the journal. Also returns whether the caller should start another flush thread.
+    /// Lets the next group commit begin before the caller's has ended, if the disk is slow. Call this only for a
+    /// commit of the journal. Also returns whether the caller should start another flush thread.
     pub fn allow_overlap(&self, now: MonotonicTime) -> (JournalWrite, bool) {
         let mut state = self.state.lock();
         let write = state.pacing.allow_overlap(now);
