@@ -41,7 +41,6 @@ mod stream;
 mod tests;
 mod threads;
 pub mod tick;
-mod timer;
 
 pub use close::CloseReason;
 pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
@@ -67,4 +66,3 @@ pub use root_cause::root_cause;
 pub use sasl::{Attempt, AuthenticationLog, KeySource, KeysAtStartup, SaslServer, SaslSettings, TokenRejection};
 pub use stream::Stream;
 pub use threads::NetworkThreads;
-pub use timer::Timer;

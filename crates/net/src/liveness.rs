@@ -12,9 +12,8 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep, sleep_until};
 
-use crate::Timer;
 use crate::overload::extend;
 use crate::tick::next_tick;
 
@@ -86,7 +85,7 @@ pub struct Liveness<S> {
     first_read: Instant,
     /// Whether the next write has already waited for the rest of its message.
     has_yielded: bool,
-    timer: Timer,
+    timer: Pin<Box<Sleep>>,
     postponed_at: Instant,
     /// Whether the timer is waiting for a ping response.
     awaits_response: bool,
@@ -106,7 +105,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             last_write: now,
             first_read: now,
             has_yielded: false,
-            timer: Timer::at(keep_alive.ping_at(now)),
+            timer: Box::pin(sleep_until(keep_alive.ping_at(now))),
             postponed_at: now,
             awaits_response: false,
             is_ping_due: false,
@@ -122,7 +121,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
         if std::mem::take(&mut self.awaits_response) || self.last_read >= self.postponed_at + POSTPONE_INTERVAL {
             (self.postponed_at, self.is_ping_due) = (self.last_read, false);
-            self.timer = Timer::at(self.keep_alive.ping_at(self.last_read));
+            self.timer.as_mut().reset(self.keep_alive.ping_at(self.last_read));
         }
     }
 
@@ -132,21 +131,21 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             return polled;
         }
         loop {
-            ready!(Pin::new(&mut self.timer).poll(cx));
+            ready!(self.timer.as_mut().poll(cx));
             self.read_waiting_bytes(cx)?;
             let now = Instant::now();
             let ping_at = self.last_read + extend(self.keep_alive.ping_at(self.last_read) - self.last_read);
             let extended = self.last_read + extend(self.keep_alive.silence_limit);
             if now < ping_at && !self.awaits_response {
-                self.timer = Timer::at(ping_at);
+                self.timer.as_mut().reset(ping_at);
             } else if self.awaits_response && now < extended {
-                self.timer = Timer::at(extended);
+                self.timer.as_mut().reset(extended);
             } else if std::mem::replace(&mut self.awaits_response, true) {
                 let silence = format!("it has sent nothing for {:?}", self.keep_alive.silence_limit);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, silence)));
             } else {
                 self.is_ping_due = true;
-                self.timer = Timer::at(self.keep_alive.fails_at(self.last_read, now));
+                self.timer.as_mut().reset(self.keep_alive.fails_at(self.last_read, now));
             }
         }
     }

@@ -1,14 +1,15 @@
 //! Extends the timeouts of a process that is short of CPU.
 //!
 //! Such a process cannot tell a late peer from its own lateness. If it gave up on the peer, the reconnects and elections
-//! would cost more CPU, and cause further timeouts. The shortage is measured by how late each [`Timer`](crate::Timer)
-//! fires. The idea is the "local health" of Lifeguard (Dadgar, Phillips and Currey, 2018).
+//! would cost more CPU, and cause further timeouts. The shortage is measured by how late each [`sleep_until`]
+//! ends. The idea is the "local health" of Lifeguard (Dadgar, Phillips and Currey, 2018).
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_types::MonotonicTime;
+use tokio::time::Instant;
 
 use crate::clock::monotonic_time;
 
@@ -34,7 +35,21 @@ pub fn extend(duration: Duration) -> Duration {
     duration.saturating_mul(slowdown())
 }
 
-pub(crate) fn record_lateness(sample: Duration) {
+/// Sleeps with tokio's timer, and records how late the task wakes up. Await it without interruption: the time for
+/// which its task awaits something else would count as lateness.
+pub async fn sleep_until(deadline: Instant) {
+    // A deadline that has already passed is not the timer's lateness.
+    let expected = deadline.max(Instant::now());
+    tokio::time::sleep_until(deadline).await;
+    record_lateness(expected.elapsed());
+}
+
+/// Like [`sleep_until`], for a duration from now.
+pub fn sleep(duration: Duration) -> impl Future<Output = ()> {
+    sleep_until(Instant::now() + duration)
+}
+
+fn record_lateness(sample: Duration) {
     let now = monotonic_time();
     let mut guard = LATENESS.lock();
     let lateness = guard.get_or_insert_default();

@@ -36,38 +36,13 @@ pub(crate) fn lower_priority(niceness: i32) {
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "there are no safe bindings of these calls")]
 mod linux {
-    use std::os::fd::{AsRawFd, OwnedFd};
-    use std::time::Duration;
+    use std::os::fd::AsRawFd;
     use std::{io, ptr};
 
     use rustix::io::retry_on_intr;
     use rustix::process::{DumpableBehavior, Pid, WaitOptions, set_dumpable_behavior, waitpid};
-    use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec};
     use socket2::SockRef;
-    use tokio::io::Interest;
-    use tokio::io::unix::AsyncFd;
     use tokio::net::TcpStream;
-
-    /// Returns a descriptor that becomes readable at the time that [`set_timer`] sets. A process with a low limit of
-    /// open files gets none, because it needs its descriptors for logs and clients.
-    pub(crate) fn create_timer() -> Option<AsyncFd<OwnedFd>> {
-        const MIN_OPEN_FILES: u64 = 1024;
-        if rustix::process::getrlimit(rustix::process::Resource::Nofile).current.is_some_and(|it| it < MIN_OPEN_FILES) {
-            return None;
-        }
-        let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
-        let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags).ok()?;
-        // SAFETY: the `AsyncFd` owns the descriptor, which therefore stays open.
-        unsafe { AsyncFd::register_with_interest(timer, Interest::READABLE) }.ok()
-    }
-
-    pub(crate) fn set_timer(timer: &OwnedFd, after: Option<Duration>) {
-        // Zero stops the timer.
-        let after = after.map_or(Duration::ZERO, |after| after.max(Duration::from_nanos(1)));
-        let it_value = Timespec::try_from(after).expect("the time until an instant fits");
-        let time = Itimerspec { it_interval: Timespec::default(), it_value };
-        rustix::time::timerfd_settime(timer, TimerfdTimerFlags::empty(), &time).expect("the timer and time are valid");
-    }
 
     use super::OptionalCalls;
 
@@ -163,17 +138,8 @@ mod linux {
 #[cfg(not(target_os = "linux"))]
 mod portable {
     use std::io;
-    use std::os::fd::OwnedFd;
-    use std::time::Duration;
 
-    use tokio::io::unix::AsyncFd;
     use tokio::net::TcpStream;
-
-    pub(crate) fn create_timer() -> Option<AsyncFd<OwnedFd>> {
-        None
-    }
-
-    pub(crate) fn set_timer(_timer: &OwnedFd, _after: Option<Duration>) {}
 
     pub(crate) fn probe_optional_calls() -> super::OptionalCalls {
         super::OptionalCalls::default()

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::Timer;
+use crate::overload::sleep_until;
 
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
@@ -19,8 +19,8 @@ pub fn next_tick(after: Instant, period: Duration) -> Instant {
 }
 
 /// Sleeps until the next tick of `period`.
-pub fn sleep_until_tick(period: Duration) -> Timer {
-    Timer::at(next_tick(Instant::now(), period))
+pub fn sleep_until_tick(period: Duration) -> impl Future<Output = ()> {
+    sleep_until(next_tick(Instant::now(), period))
 }
 
 #[cfg(test)]

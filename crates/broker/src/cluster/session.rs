@@ -3,8 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerCondition, BudgetForecast, CoordinatorMemory, Generations, LogReport, MetadataImage};
-use raftsman_net::Timer;
-use raftsman_net::overload::extend;
+use raftsman_net::overload::{extend, sleep_until};
 use raftsman_net::tick::next_tick;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
@@ -274,16 +273,12 @@ impl Session {
         mut replies: Streaming<BrokerHeartbeatReply>,
     ) -> StreamEnd {
         let mut due = Instant::now();
-        let mut timer = (due, Timer::at(due));
         let mut images = self.cache.subscribe();
         let mut offline = self.broker_status.offline_directory_changes();
         let mut wants_shutdown = self.wants_shutdown.clone();
         let mut last_reply = Instant::now();
         let mut last_sent = Instant::now();
         loop {
-            if timer.0 != due {
-                timer = (due, Timer::at(due));
-            }
             let mut scheduling_delay = None;
             tokio::select! {
                 reply = replies.message() => {
@@ -302,7 +297,7 @@ impl Session {
                         continue;
                     }
                 }
-                () = &mut timer.1 => {
+                () = sleep_until(due) => {
                     scheduling_delay = Some(due.elapsed());
                     if self.note_pause(due) {
                         // Responses may be waiting unread, so restart the response timeout.

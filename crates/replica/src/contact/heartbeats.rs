@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_net::Timer;
+use raftsman_net::overload::sleep;
 use raftsman_replication::{ControllerContact, FollowerConfirmation};
 use raftsman_types::MonotonicTime;
 use tokio::sync::Notify;
@@ -166,7 +166,7 @@ impl Contact {
             let Some(left) = self.live_until.load(Ordering::Acquire).checked_sub(micros(now())) else { return };
             tokio::select! {
                 () = shortened => {}
-                () = Timer::after(Duration::from_micros(left + 1)) => {}
+                () = sleep(Duration::from_micros(left + 1)) => {}
             }
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Election;
-use crate::raft::env::{Timer, extend, sleep, sleep_until_tick};
+use crate::raft::env::{Instant, extend, next_tick, sleep, sleep_until};
 use crate::raft::node::timeouts::MAX_DELAY;
 
 /// The shortest and the longest pause between measurements.
@@ -22,14 +22,14 @@ impl Election {
             }
             // A leader may be lost because the network has become slower, so measure more often then.
             let due = if pause < MEASURE_EVERY.1 {
-                Timer::after(extend(pause).min(MEASURE_EVERY.1))
+                Instant::now() + extend(pause).min(MEASURE_EVERY.1)
             } else {
-                sleep_until_tick(pause)
+                next_tick(Instant::now(), pause)
             };
             let is_lost = tokio::select! {
                 biased;
                 _ = lost_leader.changed() => true,
-                () = due => self.node.leader().is_none(),
+                () = sleep_until(due) => self.node.leader().is_none(),
             };
             pause = if is_lost { MEASURE_EVERY.0 } else { (2 * pause).min(MEASURE_EVERY.1) };
         }

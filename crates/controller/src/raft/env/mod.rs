@@ -27,6 +27,6 @@ pub(crate) fn extend(duration: Duration) -> Duration {
     duration * slowdown()
 }
 
-pub(crate) fn sleep_until_tick(period: Duration) -> Timer {
-    Timer::at(next_tick(Instant::now(), period))
+pub(crate) fn sleep_until_tick(period: Duration) -> impl Future<Output = ()> {
+    sleep_until(next_tick(Instant::now(), period))
 }

@@ -2,17 +2,17 @@ use std::io;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-pub(crate) use raftsman_net::overload::slowdown;
+pub(crate) use raftsman_net::overload::{sleep, slowdown};
 pub(crate) use rand::rng;
 pub(crate) use tokio::task::spawn;
-pub(crate) use tokio::time::{Instant, sleep};
+pub(crate) use tokio::time::Instant;
 pub(crate) use tonic::transport::Channel;
 #[cfg(not(test))]
 pub(crate) use {
-    raftsman_net::{Timer, tick::next_tick},
+    raftsman_net::{overload::sleep_until, tick::next_tick},
     rand::rngs::ThreadRng as Random,
     tokio::task::{JoinError, JoinHandle},
-    tokio::time::{sleep_until, timeout, timeout_at},
+    tokio::time::{timeout, timeout_at},
 };
 
 pub(crate) use super::connections::{channel, dial};

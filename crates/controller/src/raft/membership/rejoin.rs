@@ -8,7 +8,7 @@ use raftsman_types::WaitLog;
 
 use super::Members;
 use super::formation::Search;
-use crate::raft::env::{Instant, Timer, extend, next_tick, sleep, sleep_until};
+use crate::raft::env::{Instant, extend, next_tick, sleep, sleep_until};
 use crate::raft::verification::participation::Participation;
 
 /// The minimum pause between two calls of `Verification::verify`, which compares this controller's log with the others'. At
@@ -36,7 +36,7 @@ impl Members {
             };
             tokio::select! {
                 biased;
-                () = Timer::at(due) => {}
+                () = sleep_until(due) => {}
                 () = self.verification.comparison_requested() => sleep_until(earliest).await,
             }
         }

@@ -2,8 +2,6 @@
 
 use std::io;
 use std::ops::{Add, Sub};
-use std::pin::Pin;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt};
@@ -94,39 +92,19 @@ impl Sub for Instant {
     }
 }
 
-pub(crate) struct Timer(BoxFuture<'static, ()>);
-
-impl Timer {
-    pub fn at(deadline: Instant) -> Timer {
-        Timer(match is_running() {
-            true => with(|it| it.timer(deadline.0)).map(drop).boxed(),
-            false => real::sleep(deadline - Instant::now()).boxed(),
-        })
-    }
-
-    pub fn after(duration: Duration) -> Timer {
-        Timer::at(Instant::now() + duration)
-    }
-}
-
-impl Future for Timer {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        self.0.as_mut().poll(cx)
-    }
-}
-
 pub(crate) fn next_tick(after: Instant, period: Duration) -> Instant {
     Instant(period * (after.0.as_nanos() / period.as_nanos() + 1) as u32)
 }
 
-pub(crate) fn sleep(duration: Duration) -> Timer {
-    Timer::after(duration)
+pub(crate) fn sleep(duration: Duration) -> BoxFuture<'static, ()> {
+    sleep_until(Instant::now() + duration)
 }
 
-pub(crate) fn sleep_until(deadline: Instant) -> Timer {
-    Timer::at(deadline)
+pub(crate) fn sleep_until(deadline: Instant) -> BoxFuture<'static, ()> {
+    match is_running() {
+        true => with(|it| it.timer(deadline.0)).map(drop).boxed(),
+        false => real::sleep(deadline - Instant::now()).boxed(),
+    }
 }
 
 pub(crate) fn timeout<F: Future>(limit: Duration, work: F) -> impl Future<Output = Result<F::Output, io::ErrorKind>> {
@@ -137,6 +115,6 @@ pub(crate) async fn timeout_at<F: Future>(deadline: Instant, work: F) -> Result<
     tokio::select! {
         biased;
         output = work => Ok(output),
-        () = Timer::at(deadline) => Err(io::ErrorKind::TimedOut),
+        () = sleep_until(deadline) => Err(io::ErrorKind::TimedOut),
     }
 }

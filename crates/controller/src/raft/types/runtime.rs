@@ -63,7 +63,7 @@ impl AsyncRuntime for PacedRuntime {
         Box::pin(async move {
             while PacedInstant::now() < deadline {
                 let remaining = deadline - PacedInstant::now();
-                env::Timer::after(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
+                env::sleep(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
             }
         })
     }
