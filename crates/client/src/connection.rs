@@ -41,7 +41,7 @@ impl Connection {
             .await
             .map_err(|_| broken(format!("no connection within {} ms", options.connect_timeout.as_millis())))?
             .map_err(|error| match error.kind() {
-                // Another attempt would be rejected as well.
+                // Report a rejected login as an error that is not retried, because a retry would be rejected too.
                 io::ErrorKind::PermissionDenied => {
                     let code = ErrorCode::SaslAuthenticationFailed.code();
                     ClientError::server(code, Some(&error.to_string()), || address.clone())

@@ -1,8 +1,8 @@
-//! Tells a slow disk from one that is busy because its broker is catching up.
+//! Distinguishes a slow disk from a disk that is busy because its broker is catching up.
 //!
-//! Catching up saturates any disk, so flushes that contain such records are not reported to the controller. If they
-//! stay slow, the broker pauses catching up, and reports the flushes of its remaining work. The first fast one ends the
-//! pause.
+//! Catching up saturates any disk, so flushes that include catch-up records are not reported to the controller. If
+//! those flushes stay slow, the broker pauses catching up, so that it can report flushes of its normal load. The first
+//! fast flush ends the pause.
 
 use std::time::Duration;
 

@@ -69,7 +69,7 @@ impl Partition {
             follower_silence: 2 * self.core.config.session_timeout,
             ..Default::default()
         };
-        // A rewind may have left the target beyond the log end.
+        // Clamp the flush target to the log end, because a cluster link may have truncated the log below the target.
         state.flush_target = state.flush_target();
         let position = state.position();
         let high_watermark = state.high_watermark;

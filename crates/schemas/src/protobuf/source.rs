@@ -105,7 +105,8 @@ pub struct Source {
 }
 
 impl Source {
-    /// `declarations` counts over all files of a schema.
+    /// Parses one file, and adds what it declares to `declarations`. The limits apply to all files of a schema
+    /// together.
     pub fn read(text: &str, declarations: &mut Declarations) -> Result<Source, String> {
         if text.trim().is_empty() {
             return Err("the schema is empty".to_owned());

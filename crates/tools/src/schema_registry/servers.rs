@@ -19,7 +19,7 @@ use crate::kafka::{ClientProperties, Properties};
 use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile};
 
 pub const URL: &str = "schema.registry.url";
-/// Every other property may be written with or without this.
+/// Every other property may be written with or without this prefix.
 const PREFIX: &str = "schema.registry.";
 const USER_INFO: &str = "basic.auth.user.info";
 const SOURCE: &str = "basic.auth.credentials.source";
