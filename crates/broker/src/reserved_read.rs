@@ -26,13 +26,11 @@ pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>
 }
 
 /// Returns the variant of `read` that does not exceed `read.max_bytes` even for its first batch.
-#[inline]
 pub(crate) fn within_reservation(read: FetchRead) -> FetchRead {
     FetchRead { max_bytes: read.max_bytes.max(read.at_least_one.into()), at_least_one: false, ..read }
 }
 
 /// Whether `read` has to return a batch that was too large for a read [`within_reservation`].
-#[inline]
 pub(crate) fn lacks_first_batch(read: &FetchRead, fetched: &Fetched) -> bool {
     let has_more =
         fetched.diverging.is_none() && !fetched.is_pending && fetched.next_offset < fetched.end_for(read.isolation);

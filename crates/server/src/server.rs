@@ -82,7 +82,7 @@ impl Server {
                 let broker = BrokerConfig { remote, zero_copy, has_joined, ..broker };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
-                Some(Broker::start(broker, locked, sockets, raftsman_data_path::handlers())?)
+                Some(Broker::start(broker, locked, sockets)?)
             }
             false => None,
         };

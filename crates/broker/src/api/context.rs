@@ -10,7 +10,6 @@ use raftsman_types::Caller;
 use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
 use super::connection::Disconnect;
-use super::data_path::DataPath;
 use super::failover_close::FailoverClose;
 use super::fetch_sessions::{FetchSessions, LastFetch};
 use super::produce_queue::ProduceHistory;
@@ -85,7 +84,6 @@ pub struct BrokerState {
     pub producer_ids: Arc<ProducerIds>,
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
-    pub data_path: DataPath,
     pub consoles: crate::peers::Consoles,
     pub failover_close: Arc<FailoverClose>,
     pub redirect: Redirect,

@@ -38,7 +38,7 @@ pub struct Api<S: 'static = BrokerState> {
 }
 
 /// Creates the future that serves a request.
-pub(super) type Begin<S = BrokerState> = fn(Arc<Context<S>>, Call) -> ResponseFuture;
+type Begin<S> = fn(Arc<Context<S>>, Call) -> ResponseFuture;
 
 /// A request whose header has been parsed and whose body is not decoded yet.
 pub(super) struct Call {
@@ -54,8 +54,6 @@ pub(super) struct Call {
 /// - `reading`: the handler changes no replicated state, so a panic in the handler is caught and closes only the
 ///   connection. Other handlers catch panics only in their read-only parts, such as the coordinator requests in
 ///   `Machine::only_reads`.
-///
-/// `data_path(NAME)` in place of a handler selects that field of [`DataPath`](super::DataPath).
 ///
 /// Every entry states the permissions that its request needs:
 /// - `needs Read Group`: the registry checks this permission on the resource that the request names
@@ -73,14 +71,8 @@ macro_rules! api {
     (reading $key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
         api!(@permissions ($key, $versions, false, $crate::api::registry::reading) $handle, $($permissions)+)
     };
-    (overlapping $key:path, $versions:expr, data_path($name:ident), asks $asked:tt) => {
-        api!(@entry $key, $versions, true, $asked, |context, call| (context.state.data_path.$name)(context, call))
-    };
     (overlapping $key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
         api!(@permissions ($key, $versions, true, std::convert::identity) $handle, $($permissions)+)
-    };
-    ($key:path, $versions:expr, data_path($name:ident), asks $asked:tt) => {
-        api!(@entry $key, $versions, false, $asked, |context, call| (context.state.data_path.$name)(context, call))
     };
     ($key:path, $versions:expr, $handle:path, $($permissions:tt)+) => {
         api!(@permissions ($key, $versions, false, std::convert::identity) $handle, $($permissions)+)
@@ -121,8 +113,8 @@ pub(super) fn reading(response: ResponseFuture) -> ResponseFuture {
 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
 pub static APIS: &[Api] = admin::with_forwarded![
-    api!(overlapping ApiKey::Produce, 0..=13, data_path(produce), asks [Write Topic, Write TransactionalId]),
-    api!(ApiKey::Fetch, 0..=18, data_path(fetch), asks [Read Topic, ClusterAction Cluster]),
+    api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle, asks [Write Topic, Write TransactionalId]),
+    api!(ApiKey::Fetch, 0..=18, data::fetch::handle, asks [Read Topic, ClusterAction Cluster]),
     api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle, asks [Describe Topic]),
     api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle,
         asks [Describe Topic, Describe Cluster, Create Topic, Create Cluster]),
@@ -174,8 +166,8 @@ pub static APIS: &[Api] = admin::with_forwarded![
         asks [Describe Group, Describe Topic]),
     api!(ApiKey::ShareGroupHeartbeat, 1..=1, share::share_group_heartbeat::handle, asks [Read Group, Describe Topic]),
     api!(ApiKey::ShareGroupDescribe, 1..=1, share::share_group_describe::handle, asks [Describe Group, Describe Topic]),
-    api!(ApiKey::ShareFetch, 1..=2, data_path(share_fetch), asks [Read Group, Read Topic]),
-    api!(ApiKey::ShareAcknowledge, 1..=2, data_path(share_acknowledge), asks [Read Group, Read Topic]),
+    api!(ApiKey::ShareFetch, 1..=2, share::share_fetch::handle, asks [Read Group, Read Topic]),
+    api!(ApiKey::ShareAcknowledge, 1..=2, share::share_acknowledge::handle, asks [Read Group, Read Topic]),
     api!(overlapping ApiKey::InitializeShareGroupState, 0..=0, share::state::initialize, asks [ClusterAction Cluster]),
     api!(overlapping ApiKey::ReadShareGroupState, 0..=0, share::state::read, asks [ClusterAction Cluster]),
     api!(overlapping ApiKey::WriteShareGroupState, 0..=1, share::state::write, asks [ClusterAction Cluster]),

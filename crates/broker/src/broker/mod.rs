@@ -13,7 +13,6 @@ use raftsman_net::listener::ListeningSocket;
 pub use handle::{BrokerHandle, Health};
 pub use start::metadata_is_current;
 
-use crate::api::DataPath;
 use crate::config::BrokerConfig;
 use raftsman_replica::OpenError;
 
@@ -48,8 +47,7 @@ impl Broker {
         config: BrokerConfig,
         directories: Vec<LogDirectory>,
         listeners: Vec<BoundListener>,
-        data_path: DataPath,
     ) -> Result<BrokerHandle, StartError> {
-        start::start(config, directories, listeners, data_path)
+        start::start(config, directories, listeners)
     }
 }

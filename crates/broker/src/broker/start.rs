@@ -18,7 +18,6 @@ use tower::util::BoxCloneSyncService;
 use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
-use crate::api::DataPath;
 use crate::api::Registry;
 use crate::api::{BrokerState, FetchSessions, Redirect, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
@@ -50,7 +49,6 @@ pub(super) fn start(
     mut config: BrokerConfig,
     directories: Vec<LogDirectory>,
     listeners: Vec<BoundListener>,
-    data_path: DataPath,
 ) -> Result<BrokerHandle, StartError> {
     settle_listeners(&mut config, &listeners)?;
     let timeouts = StreamTimeouts::of_session(Duration::from_millis(config.session_timeout_ms));
@@ -90,7 +88,6 @@ pub(super) fn start(
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         links: link_service(&config, &metadata, &replicas, &controller, peers.clone()),
-        data_path,
         deletion,
         share_states,
         share,

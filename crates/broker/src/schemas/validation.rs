@@ -111,7 +111,6 @@ impl<'a> QuickCheck<'a> {
         }
     }
 
-    #[inline]
     pub fn inspect(&mut self, record: &RecordView<'_>) {
         let [key, value] = parts(self.rules, record);
         self.inspect_part(key, record);

@@ -204,7 +204,6 @@ impl Driver {
 
     /// Runs before each state change. Updates the state machine's wall-clock time, and returns the values that `react`
     /// needs to detect what the change did.
-    #[inline]
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
@@ -218,7 +217,6 @@ impl Driver {
 
     /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
     /// the change and write dead letters.
-    #[inline]
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
         if let Some(abandoned) = inner.kept.machine_mut().take_abandoned() {
             self.shared.abandoned.add(&self.shared.image(), (self.key.group.clone(), self.at), abandoned);

@@ -146,7 +146,6 @@ impl Reading {
 
     /// Adds the batches of one read, and sets `stop` if no further read is possible. `end` is the high watermark or the
     /// last stable offset, depending on the group's isolation level.
-    #[inline]
     fn add(&mut self, fetched: &Fetched, end: Offset) -> Result<(), ErrorCode> {
         self.log_start = fetched.log_start_offset;
         if fetched.bytes() == 0 {
@@ -346,7 +345,6 @@ async fn select(
 ///
 /// # Errors
 /// CORRUPT_MESSAGE if a batch cannot be parsed.
-#[inline]
 pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     let batches = fetched.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false));
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
@@ -354,7 +352,6 @@ pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
 
 /// Returns a batch's offset range and whether the batch may be delivered. Under `read_committed`, batches of aborted
 /// transactions are not delivered. Transaction markers are delivered, and clients acknowledge them as gaps.
-#[inline]
 pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;
@@ -367,7 +364,6 @@ pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
 }
 
 /// The batches that contain at least one acquired record.
-#[inline]
 pub fn with_any(mut batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<RecordBatch> {
     batches.retain(|batch| count_acquired(acquired, batch.base_offset(), batch.last_offset()) > 0);
     batches

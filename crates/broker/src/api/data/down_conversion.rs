@@ -29,7 +29,6 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
 }
 
 /// Rejects a fetch whose version requires down-conversion if the topic has `message.downconversion.enable=false`.
-#[inline]
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_rejected = format_of(version).is_some()
         && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);

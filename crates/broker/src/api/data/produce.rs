@@ -234,7 +234,6 @@ async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
 }
 
 /// Runs the checks that need only the batch header.
-#[inline]
 fn admit(
     ctx: &Context,
     topic: &Topic,
@@ -321,7 +320,6 @@ async fn await_storage(ctx: &Context, topic: &mut Topic, acks: Acks, is_leader_s
     }
 }
 
-#[inline]
 fn partition_response(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> PartitionProduceResponse {
     let index = append.at.partition;
     match append.outcome {

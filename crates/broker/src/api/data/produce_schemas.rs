@@ -48,7 +48,6 @@ pub(super) struct Validation {
 type Verdict = Result<(ValidBatch, KnownSchemas), Violation>;
 
 /// Validates a batch on the network thread, if that is possible without waiting or parsing a schema.
-#[inline]
 pub(super) fn validate_inline(
     ctx: &Context,
     appender: &Appender,

@@ -26,7 +26,6 @@ struct KeptFetch {
 
 impl LastFetch {
     /// Returns the state for a fetch of `topics`. It is that of the last fetch if that had the same partitions.
-    #[inline]
     pub(super) fn resume(ctx: &Context, request: &FetchRequest, topics: Vec<FetchTopic>, version: i16) -> Session {
         let kept = ctx.last_fetch.0.lock().take();
         if let Some(KeptFetch { mut session, .. }) = kept {
@@ -43,7 +42,6 @@ impl LastFetch {
     }
 
     /// Keeps the state of a completed fetch, if it fits into `budget`.
-    #[inline]
     pub(super) fn keep(&self, session: Session, budget: &Arc<StateBudget>) {
         let mut memory = BudgetCharge::new(Arc::clone(budget));
         memory.set(session.partitions.len() * PARTITION_BYTES);

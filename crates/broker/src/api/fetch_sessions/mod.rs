@@ -82,7 +82,6 @@ pub(super) struct Session {
 
 impl Session {
     /// Queues the partitions that have changed since they were read.
-    #[inline]
     pub fn make_changed_due(&mut self) {
         for number in self.waiter.take_changed() {
             self.partitions.make_due(number);
@@ -129,7 +128,6 @@ impl FetchSessions {
     /// # Errors
     /// The session is unknown, or the request's epoch or use of topic ids does not match it. Clients then send a full
     /// fetch.
-    #[inline]
     pub(super) fn begin<'a>(
         &'a self,
         ctx: &'a Context,
@@ -287,7 +285,6 @@ impl Fetch<'_> {
     }
 
     /// Stores the session in the cache for the client's next request. Returns the session id for the response.
-    #[inline]
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {

@@ -57,7 +57,6 @@ pub(crate) struct Partitions {
 
 impl Partitions {
     /// Collects the partitions of a full fetch request, and queues all of them for reading.
-    #[inline]
     pub fn new(topics: Vec<FetchTopic>, version: i16) -> Partitions {
         let count = topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut partitions =
@@ -72,7 +71,6 @@ impl Partitions {
     /// Applies a full fetch request that lists the same partitions as the previous one, in any order. Those that are
     /// due or have changed are queued in the new order. Returns false if the request has other partitions or
     /// duplicates, and `self` must then be dropped.
-    #[inline]
     pub fn repeat(&mut self, topics: &[FetchTopic], version: i16) -> bool {
         let count: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
         if count == self.len() && self.numbers.is_empty() {
@@ -107,7 +105,6 @@ impl Partitions {
     }
 
     /// Returns a partition's slot. Clients rotate their list rather than shuffle it, so `expected` is usually right.
-    #[inline]
     fn find(&self, key: &(TopicKey, i32), expected: PartitionNumber) -> Option<PartitionNumber> {
         match self.get(expected) {
             Some(wanted) if wanted.partition.partition == key.1 && wanted.topic == key.0 => Some(expected),
@@ -116,12 +113,10 @@ impl Partitions {
     }
 
     /// Returns the partitions of a full fetch, in the order of its request.
-    #[inline]
     pub fn listed(&self) -> &[PartitionNumber] {
         &self.listed
     }
 
-    #[inline]
     pub fn due_count(&self) -> usize {
         self.due.len()
     }
@@ -140,7 +135,6 @@ impl Partitions {
 
     /// Applies an incremental fetch request, and queues the added and changed partitions for reading. Returns the
     /// session slots that the removed partitions occupied.
-    #[inline]
     pub fn update(
         &mut self,
         topics: Vec<FetchTopic>,
@@ -179,7 +173,6 @@ impl Partitions {
         removed
     }
 
-    #[inline]
     fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> PartitionNumber {
         let wanted = Some(SessionPartition { topic, partition, sent_offsets: None, is_due: false, repetition: 0 });
         let number = match self.free.pop() {
@@ -205,13 +198,11 @@ impl Partitions {
         self.wanted.len() - self.free.len()
     }
 
-    #[inline]
     pub fn get(&self, number: PartitionNumber) -> Option<&SessionPartition> {
         self.wanted.get(number as usize)?.as_ref()
     }
 
     /// Queues a partition for reading, unless it is already queued or was removed.
-    #[inline]
     pub fn make_due(&mut self, number: PartitionNumber) {
         if let Some(Some(wanted)) = self.wanted.get_mut(number as usize)
             && !std::mem::replace(&mut wanted.is_due, true)
@@ -225,7 +216,6 @@ impl Partitions {
     }
 
     /// Dequeues the next partition to read. The caller must requeue the partition if it does not read it to the end.
-    #[inline]
     pub fn next_due(&mut self) -> Option<PartitionNumber> {
         let number = self.due.pop_front()?;
         if let Some(wanted) = &mut self.wanted[number as usize] {
@@ -235,7 +225,6 @@ impl Partitions {
     }
 
     /// Puts partitions back at the front of the read queue, in the given order.
-    #[inline]
     pub fn put_back(&mut self, numbers: &[PartitionNumber]) {
         let others = self.due.len();
         numbers.iter().for_each(|number| self.make_due(*number));
@@ -252,7 +241,6 @@ impl Partitions {
     }
 
     /// Records the offsets sent for a partition. Returns whether an incremental response has to include the partition.
-    #[inline]
     pub fn record_sent(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
         let sent_offsets = result.as_ref().ok().map(|fetched| SentOffsets {

@@ -38,7 +38,6 @@ impl Validity {
 impl Session {
     /// Marks all partitions to be read again unless their last results still apply. Only a read notices that a permission
     /// was revoked, or that the replica no longer serves consumers.
-    #[inline]
     pub(super) fn revalidate(&mut self, ctx: &Context, request: &FetchRequest, version: i16) {
         let scope = Scope {
             principal: ctx.caller.principal.clone(),

@@ -139,7 +139,6 @@ async fn await_stored(applied: &[AppliedAcknowledgements]) -> BTreeMap<TopicIdPa
     partitions.zip(outcomes).collect()
 }
 
-#[inline]
 fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions =
         request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
@@ -157,7 +156,6 @@ fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, E
 }
 
 /// Splits the requested partitions into those that the member may read, and errors for the rest.
-#[inline]
 fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, FetchResults) {
     let mut allowed = Vec::new();
     let mut rejected = FetchResults::new();
@@ -390,7 +388,6 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     }
 }
 
-#[inline]
 fn build_response(
     ctx: &Context,
     settings: &ShareGroupSettings,

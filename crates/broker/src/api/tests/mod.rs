@@ -126,7 +126,6 @@ impl TestBroker {
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {
-            data_path: super::DataPath::compile_in_caller(),
             schemas: crate::schemas::SchemaService::new(
                 &config,
                 &metadata,

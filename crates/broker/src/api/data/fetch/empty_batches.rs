@@ -51,7 +51,6 @@ pub(super) fn append_records(earlier: &mut Fetched, more: Chunks) {
 }
 
 /// Removes the empty batches without copying any data, and returns the last empty batch.
-#[inline]
 pub(super) fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
     chunks.iter().find_map(|chunk| first_empty(chunk))?;
     let mut last_empty = None;
@@ -67,7 +66,6 @@ pub(super) fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
 }
 
 /// Position and size of the first empty batch.
-#[inline]
 fn first_empty(chunk: &[u8]) -> Option<(usize, usize)> {
     find_batch(chunk, |header| header.record_count == 0).map(|(position, header)| (position, header.size_in_bytes()))
 }

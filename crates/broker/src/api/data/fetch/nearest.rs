@@ -7,7 +7,6 @@ use crate::api::Context;
 
 /// Returns the preferred read replica for a consumer in `rack`, if there is one. Returns `None` if this broker is in
 /// that rack and in sync, or if `replica.selector.class` does not enable rack-aware selection.
-#[inline]
 pub(super) fn nearest(
     ctx: &Context,
     resolved: ResolvedPartition,

@@ -284,7 +284,6 @@ impl Reader<'_> {
 
     /// Plans the read of the records that follow `earlier`, within the client's size limits and the memory budget for
     /// responses.
-    #[inline]
     fn plan(
         &mut self,
         resolved: ResolvedPartition,
@@ -321,7 +320,6 @@ impl Reader<'_> {
 
     /// Performs a read that needs only one access to memory, as almost all do. Returns `None` if the read needs the
     /// disk or a larger reservation, or has to skip delayed or empty batches.
-    #[inline]
     fn read_cached(&mut self, plan: &ReadPlan) -> Option<ReadOutcome> {
         if plan.resolved.delay_ms.is_some() {
             return None;
@@ -340,7 +338,6 @@ impl Reader<'_> {
     }
 
     /// Drops the records that do not fit into the memory budget, and notes which limit has ended the read.
-    #[inline]
     fn record_outcome(
         &mut self,
         plan: &ReadPlan,
@@ -372,7 +369,6 @@ impl Reader<'_> {
 
     /// Scarce response memory rules out zero-copy, because disconnecting a client on the same machine would not unpin
     /// its pages.
-    #[inline]
     fn may_pin(&self) -> bool {
         let state = &self.ctx.state;
         let headroom = self.pinned_parts * HEADROOM_PER_PINNED_PART;
@@ -404,7 +400,6 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
 
 /// Whether the fetch offset has reached the end of the records visible at this isolation level. False if the client's
 /// log has diverged.
-#[inline]
 fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation) -> bool {
     fetched.diverging.is_none() && partition.fetch_offset >= fetched.end_for(isolation)
 }

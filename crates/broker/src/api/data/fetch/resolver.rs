@@ -39,7 +39,6 @@ impl<'a> Resolver<'a> {
         Resolver { ctx, ignores_delay, last_topic: None }
     }
 
-    #[inline]
     pub fn resolve(&mut self, key: &TopicKey, partition: i32) -> Result<ResolvedPartition, ErrorCode> {
         let node_id = self.ctx.state.config.node_id;
         let topic = match &mut self.last_topic {

@@ -18,7 +18,6 @@ const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
 /// Builds the response, and returns the fetch session to the cache for the client's next request.
-#[inline]
 pub(super) fn build_response(
     ctx: &Context,
     mut fetch: Fetch<'_>,
@@ -94,7 +93,6 @@ fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
 }
 
 /// The entry of a partition that has not changed since `offsets` were sent, and was at its end then.
-#[inline]
 fn unchanged(partition_index: i32, offsets: SentOffsets, isolation: Isolation) -> PartitionData {
     PartitionData {
         partition_index,
@@ -108,7 +106,6 @@ fn unchanged(partition_index: i32, offsets: SentOffsets, isolation: Isolation) -
     }
 }
 
-#[inline]
 fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
     match topic {
         TopicKey::Id(id) => response.topic_id == id.0,
@@ -117,7 +114,6 @@ fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
 }
 
 /// Returns the list for a topic's next partition. A new list takes `capacity`, and leaves 1 for later ones.
-#[inline]
 fn entries_of<'a>(
     responses: &'a mut Vec<FetchableTopicResponse>,
     topic: &TopicKey,
@@ -143,7 +139,6 @@ fn aborted_transaction(aborted: raftsman_log::AbortedTransaction) -> AbortedTran
     AbortedTransaction { producer_id: aborted.producer_id.0, first_offset: aborted.first_offset }
 }
 
-#[inline]
 fn partition_data(partition_index: i32, response: PartitionRead, hints: &mut LeaderHints<'_>) -> PartitionData {
     match response.result {
         Ok(fetched) => PartitionData {
