@@ -87,15 +87,17 @@ metrics! {
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
             "Used part of a memory budget.";
         MEMORY_BUDGET_FAILOVER = Gauge "raftsman_memory_budget_failover_ratio" ["budget"]
-            "Used share of a coordinator budget after the worst failure of one other broker.";
+            "Forecast fraction of the `groups`, `offsets` or `transactional_ids` budget that this broker would use if \
+             one other broker failed, in the worst case.";
         MEMORY_BUDGET_REJECTIONS = Counter "raftsman_memory_budget_rejections_total" ["budget"]
-            "Requests rejected because they did not fit a budget for client state.";
+            "Requests rejected because they would exceed a memory budget, such as `groups` or `partitions`.";
         PRODUCER_IDS_BORROWED = Gauge "raftsman_producer_ids_borrowed_bytes" []
-            "The part of the used `producer_ids` budget that producers have borrowed from the pool.";
+            "Memory that producer IDs use beyond their own budget, borrowed from the pool that partitions, groups, \
+             offsets and transactional IDs share. It counts as used in the `producer_ids` budget.";
         PRODUCER_IDS_EVICTED = Counter "raftsman_producer_ids_evicted_total" []
-            "Producer IDs that partitions have forgotten to stay within `producer.ids.max.bytes`.";
+            "Producer IDs evicted from partitions to stay within `producer.ids.max.bytes`.";
         ESTABLISHED_PRODUCERS_EVICTED = Counter "raftsman_established_producers_evicted_total" []
-            "Evicted producer IDs that had written in the last 15 minutes, and so could still retry.";
+            "Evicted producer IDs whose producer had written in the last 15 minutes, and so could still retry a batch.";
         PARTITION_BUDGET = Gauge "raftsman_partition_budget_bytes" []
             "The `partitions.max.bytes` in force on this broker or controller.";
         PARTITION_BUDGET_USED = Gauge "raftsman_partition_budget_used_bytes" []
@@ -238,9 +240,10 @@ metrics! {
         REBUILT_FILES = Counter "raftsman_scrub_rebuilt_files_total" []
             "Indexes, snapshots and checkpoints that a scrub found missing or corrupt, and rebuilt.";
         SCRUB_AGE = Gauge "raftsman_scrub_age_seconds" ["directory"]
-            "Time since the scrubber last completed the log directory. NaN if it never has.";
+            "Time since the last complete scrub of the log directory. NaN if no scrub has completed.";
         SCRUB_OVERDUE = Gauge "raftsman_scrub_overdue" ["directory"]
-            "1 if scrubbing is enabled, but has not completed the log directory for twice log.scrub.interval.ms.";
+            "1 if scrubbing is enabled, but no scrub of the log directory has completed within twice \
+             log.scrub.interval.ms.";
     }
     "Cluster links" {
         LINK_PARTITIONS = Gauge "raftsman_link_partitions" ["link", "topic", "state"]
@@ -250,11 +253,14 @@ metrics! {
         LINK_LAG = Gauge "raftsman_link_lag_offsets" ["link", "topic"]
             "Offsets not yet copied to the partitions that this broker leads. NaN if any lag is unknown.";
         LINK_RESPONSE_AGE = Gauge "raftsman_link_last_response_age_seconds" ["link", "topic"]
-            "Longest time since a successful fetch from the source, among the partitions that this broker leads. NaN until the first one.";
+            "Longest time since a successful fetch from the source, among the partitions that this broker leads. NaN \
+             until the first successful fetch.";
         LINK_SYNC_AGE = Gauge "raftsman_link_last_sync_age_seconds" ["link"]
             "Time since topic settings and group offsets were last copied. One broker reports it for each link.";
         LINK_PROBLEMS = Gauge "raftsman_link_problems" ["link"]
-            "Problems outside the mirror topics, such as a source topic that is not copied or has grown after its promotion. NaN until the source was compared. One broker reports it for each link.";
+            "Number of link problems other than those of mirror partitions, such as a source topic that is not copied, \
+             or that has grown since its mirror was promoted. NaN until the link has compared its topics and groups \
+             with the source cluster. One broker reports it for each link.";
         LINK_BYTES = Counter "raftsman_link_copied_bytes_total" ["link"]
             "Bytes that this broker has copied from the source.";
     }
@@ -312,29 +318,32 @@ metrics! {
             "The backlog by state: `ready`, `running`, `scheduled`, `retrying` or `behind_key`. A state is absent while \
              its number is unknown.";
         SHARE_DEAD_LETTERS = Gauge "raftsman_share_dead_letters" ["group", "topic", "partition"]
-            "Dead letters that were neither redriven nor purged. Absent if groups share the topic. It counts all \
-             dead letters while the leader has no report from the share coordinator, as just after an election.";
+            "Dead letters that have been neither redriven nor purged. Absent if several groups use the same \
+             dead-letter topic. While the partition leader has no report from the share coordinator, such as just \
+             after an election, the count includes every record in the dead-letter partition.";
         SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
-            "How long the first unfinished record that is due has been due, by its timestamp. 0 if no record is due, \
-             and absent while unknown.";
+            "Time since the first unfinished record that is due for delivery became due, based on its timestamp. 0 if \
+             no record is due. Absent while the time is unknown.";
         SHARE_PENDING_DEAD_LETTERS = Gauge "raftsman_share_pending_dead_letters" ["group", "topic", "partition"]
             "Failed records that are not in the dead-letter topic yet.";
         SHARE_ABANDONED = Counter "raftsman_share_abandoned_records_total" ["group", "topic", "partition"]
-            "Records that were rejected or ran out of attempts, and got no dead letter.";
+            "Records that were rejected or reached the delivery limit, and were not written to a dead-letter topic.";
         SHARE_WAITING = Gauge "raftsman_share_waiting_records" ["group", "topic", "partition", "reason"]
-            "Records that a share group has passed over, because of a `backoff`, a `delay`, or an unfinished record \
-             with the same `key`. The partition leader reports them once a member has fetched from it.";
+            "Records that wait for delivery to a share group, by reason: a retry `backoff`, a delivery `delay`, or an \
+             unfinished record with the same `key`. The partition leader reports them once a member has fetched from \
+             it.";
         SHARE_WAITING_LIMIT = Gauge "raftsman_share_waiting_limit_reached" ["group", "topic", "partition"]
-            "1 if so many records wait that the leader reads no further for the share group.";
+            "1 if the leader has stopped reading further records for the share group, because the limit on waiting \
+             records is reached.";
         SHARE_NEXT_DUE = Gauge "raftsman_share_next_due_timestamp_seconds" ["group", "topic", "partition"]
             "When the next backoff or delay ends, as Unix time.";
         SHARE_BLOCKING_OFFSET = Gauge "raftsman_share_blocking_offset" ["group", "topic", "partition"]
-            "The unfinished record that holds up the most records of the share group.";
+            "Offset of the unfinished record that blocks the most later records in the share group.";
         SHARE_WAITING_REMOVED = Counter "raftsman_share_waiting_records_removed_total" []
             "Waiting records that retention or DeleteRecords removed before they were delivered.";
         DELAY_BLOCKING_OFFSET = Gauge "raftsman_delay_blocking_offset" ["topic", "partition"]
-            "The offset at which an ordinary consumer waits because of `delivery.delay.ms`. Of several, the one that is \
-             due last.";
+            "Offset at which a consumer outside a share group waits because of `delivery.delay.ms`. If consumers wait \
+             at several offsets, this is the offset that is due last.";
         DELAY_DUE = Gauge "raftsman_delay_due_timestamp_seconds" ["topic", "partition"]
             "When the batch at `raftsman_delay_blocking_offset` is due, as Unix time.";
     }
@@ -354,10 +363,11 @@ metrics! {
         GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"]
             "Committed offset of the group. Reported only by the group coordinator.";
         GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"]
-            "Consumer lag in records, without deleted records and transaction markers. Absent if the committed \
+            "Consumer lag in records, excluding deleted records and transaction markers. Absent if the committed \
              offset is beyond the end of the log.";
         GROUP_DELETED_RECORDS = Gauge "raftsman_consumergroup_deleted_records" ["consumergroup", "topic", "partition"]
-            "Upper bound of the records that were deleted before the group read them. Absent if there are none.";
+            "Upper bound on the number of records that were deleted before the group read them. Absent if there are \
+             none.";
         GROUP_OUT_OF_RANGE = Gauge "raftsman_consumergroup_offset_out_of_range" ["consumergroup", "topic", "partition"]
             "1 if the committed offset is before the start or beyond the end of the log, and otherwise absent.";
         GROUP_LAG_SECONDS = Gauge "kafka_consumergroup_lag_seconds" ["consumergroup", "topic", "partition"]
@@ -366,8 +376,8 @@ metrics! {
         GROUP_IDLE = Gauge "raftsman_consumergroup_idle_seconds" ["consumergroup"]
             "Time since the group's last commit, or 0 while it has members.";
         LAG_OMITTED = Gauge "raftsman_consumergroup_omitted_offsets" ["cause"]
-            "Committed offsets whose lag this scrape lacks: `limit` (`metrics.lag.max.offsets`), `timeout`, or \
-             `unavailable` if the partition has no leader that responds.";
+            "Committed offsets whose lag is missing from this scrape, by cause: `limit` (over \
+             `metrics.lag.max.offsets`), `timeout`, or `unavailable` (the partition has no leader that responds).";
     }
     "Transactions" {
         TRANSACTIONS_OPEN = Gauge "raftsman_transactions_open" []
@@ -375,7 +385,8 @@ metrics! {
         TRANSACTIONS_OLDEST = Gauge "raftsman_transactions_oldest_seconds" []
             "Age of the oldest transaction that is open or ending, 0 if there is none.";
         TRANSACTIONS_ENDING = Gauge "raftsman_transactions_ending" []
-            "Transactions that are committed or aborted and wait for markers in their partitions.";
+            "Transactions that are committed or aborted, but whose markers are not yet written to all their \
+             partitions.";
     }
     "Schema registry" {
         REGISTRY_AVAILABLE = Gauge "raftsman_schema_registry_available" []
@@ -402,7 +413,8 @@ metrics! {
         PROXY_CONSUMERS = Gauge "raftsman_http_proxy_consumers" []
             "Consumer instances in the REST proxy, limited by `http.proxy.consumers.max`.";
         PROXY_MEMORY = Gauge "raftsman_http_proxy_buffered_bytes" []
-            "REST proxy memory used by bodies and unacknowledged records. When the `proxy_requests` budget is full, requests fail with status 429.";
+            "REST proxy memory used by HTTP bodies and unacknowledged records. When the `proxy_requests` budget is \
+             full, requests fail with status 429.";
     }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
@@ -412,13 +424,14 @@ metrics! {
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
             "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
         BROKEN_LINKS = Gauge "raftsman_broken_broker_links" []
-            "Broken links between unfenced brokers, counting each direction. 0 on standby controllers.";
+            "Broken network links between unfenced brokers, where one broker cannot connect to another. Each direction \
+             counts separately. 0 on standby controllers.";
         DEMOTED = Gauge "raftsman_broker_demoted" ["broker", "cause"]
             "1 if the broker is demoted for this cause: `disk`, `cpu`, `unreachable`, `full`, `flapping` or \
              `maintenance`. Only the active controller reports it.";
         DEMOTION_DELAY = Gauge "raftsman_broker_demotion_delay_seconds" ["broker", "resource"]
-            "The flush time (`disk`) or scheduling delay (`cpu`) for which a broker is demoted, or 0 if it is not. \
-             Only the active controller reports it.";
+            "The flush time (`disk`) or scheduling delay (`cpu`) that caused the broker's demotion, or 0 if the broker \
+             is not demoted for that resource. Only the active controller reports it.";
         TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" []
             "Topics in the cluster. 0 on standby controllers.";
         CLUSTER_PARTITIONS = Gauge "kafka_controller_kafkacontroller_globalpartitioncount" []

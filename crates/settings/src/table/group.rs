@@ -50,8 +50,8 @@ settings! {
     SHARE_DELIVERY_ORDER: String = "share.delivery.order",
         one_of(&["none", "key"]), "none", Running, Live WhereSet, Raftsman;
         [Guard::Jobs(Becomes("none"), "the jobs of a key run in any order")]
-        "With key, a record is delivered only after all earlier records of its key and partition are finished. Records \
-         without a key never wait."
+        "If set to key, a record is delivered only after all earlier records with the same key in its partition are \
+         finished. Records without a key never wait."
     SHARE_HEARTBEAT_INTERVAL_MS: i32 = "share.heartbeat.interval.ms", int(1), "5000", Running, Live, Kafka,
         &[same(node::GROUP_SHARE_HEARTBEAT_INTERVAL_MS)];
         [Guard::Never]
@@ -67,8 +67,8 @@ settings! {
     SHARE_PARTITION_MAX_WAITING_RECORDS: i32 = "share.partition.max.waiting.records",
         int_to(1, 20_000), "10000", Running, Live WhereSet, Raftsman;
         [Guard::Never]
-        "Number of records per partition that may wait for a retry, their due time or their key before the share group \
-         stops reading ahead."
+        "Maximum records per partition that may wait for a retry, for their delivery time, or for an earlier record \
+         with the same key. At this limit, the share group stops reading further records."
     SHARE_QUEUE_KEPT_TOPICS: String = "share.queue.kept.topics", TEXT, "", Running, Live WhereSet, Raftsman;
         [Guard::Never]
         "Comma-separated topics that `raftsman queues delete` keeps, because they existed before the queue."
@@ -81,10 +81,11 @@ settings! {
         "Whether members of the share group may renew acquisition locks."
     SHARE_RETRY_BACKOFF_MAX_MS: i32 = "share.retry.backoff.max.ms", int(0), "300000", Running, Live WhereSet, Raftsman;
         [Guard::Jobs(Lower, RETRIES_EARLY)]
-        "Limit for the doubling of share.retry.backoff.ms."
+        "Upper limit for the retry backoff, which starts at share.retry.backoff.ms and doubles with each attempt."
     SHARE_RETRY_BACKOFF_MS: i32 = "share.retry.backoff.ms", int(0), "0", Running, Live WhereSet, Raftsman;
         [Guard::Jobs(Lower, RETRIES_EARLY)]
-        "Wait before the second delivery of a record. It doubles with each attempt, plus up to 20% jitter."
+        "Delay before the second delivery of a record. The delay doubles with each further attempt, and up to 20% \
+         jitter is added."
     SHARE_SESSION_TIMEOUT_MS: i32 = "share.session.timeout.ms", int(1), "45000", Running, Live, Kafka,
         &[same(node::GROUP_SHARE_SESSION_TIMEOUT_MS)];
         [Guard::Never]

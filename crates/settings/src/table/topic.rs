@@ -139,8 +139,8 @@ settings! {
     MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS: i64 = "message.timestamp.difference.max.ms",
         long(0), "9223372036854775807", Running, Live, Kafka, &[same(node::LOG_MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS)];
         [Copied::IfSet, Restored::IfSet, Guard::Never]
-        "Legacy fallback for message.timestamp.before.max.ms and message.timestamp.after.max.ms, used while they \
-         have their defaults."
+        "Legacy setting for both message.timestamp.before.max.ms and message.timestamp.after.max.ms. If you change it, \
+         it replaces each of those that still has its default value."
     MESSAGE_TIMESTAMP_TYPE: TimestampType = "message.timestamp.type",
         one_of(&["CreateTime", "LogAppendTime"]), "CreateTime", Running, Live, Kafka,
         &[same(node::LOG_MESSAGE_TIMESTAMP_TYPE)];
@@ -180,11 +180,13 @@ settings! {
     REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Live, Kafka,
         &[same(node::LOG_REMOTE_COPY_LAG_BYTES)];
         [Copied::Never, Restored::IfTiered, Guard::Never]
-        "Bytes that stay on brokers before they are copied to remote storage."
+        "Delays the upload of a closed segment until this many newer bytes follow it, or until remote.copy.lag.ms is \
+         reached. -1 uses local.retention.bytes. If either lag setting is 0, there is no delay."
     REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live, Kafka,
         &[same(node::LOG_REMOTE_COPY_LAG_MS)];
         [Copied::Never, Restored::IfTiered, Guard::Never]
-        "How long records stay on brokers before they are copied to remote storage."
+        "Delays the upload of a closed segment until its newest record is this old, or until remote.copy.lag.bytes is \
+         reached. -1 uses local.retention.ms. If either lag setting is 0, there is no delay."
     REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Live, Kafka;
         [Copied::Never, Restored::IfTiered, Guard::Never]
         "Stops uploads to object storage. Uploaded records remain readable until they expire."

@@ -46,14 +46,15 @@ settings! {
     METRICS_LAG_TOPIC_EXCLUDE: String = "metrics.lag.topic.exclude", TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Regular expression for the topics that have no consumer lag metrics, even if they are included."
     METRICS_LAG_MAX_OFFSETS: i32 = "metrics.lag.max.offsets", int(0), "500000", Running, Live WhereSet, Raftsman;
-        "Maximum number of committed offsets for which a broker reports consumer lag. Groups in use come first."
+        "Maximum number of committed offsets for which a broker reports consumer lag. Groups with members have \
+         priority, followed by those with the latest commits."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet, Raftsman;
-        "host:port of the web console, or none. With SASL/PLAIN, no TLS and no authorizer, the console is disabled \
-         unless this setting or console.login.enable is set."
+        "host:port of the web console, or none to disable it. On a broker that uses SASL/PLAIN without TLS or an \
+         authorizer, the console is disabled unless you set console.listener or console.login.enable=true."
     CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
-        "Whether the console requires authentication by password or client certificate. Defaults to true if a \
-         listener requires SASL or mTLS, except with SASL/PLAIN, no TLS and no authorizer. Listeners that still \
-         accept PLAINTEXT as their previous protocol are ignored."
+        "Whether the console requires authentication. Defaults to true if console.oidc.issuer is set, or if a listener \
+         requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol. On a broker that uses \
+         SASL/PLAIN without TLS or an authorizer, the default is false."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet, Raftsman;
         "Additional host names that the console accepts, such as that of a reverse proxy."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
@@ -100,8 +101,8 @@ settings! {
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle, Kafka;
         "Threads for background tasks."
     NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", Running, Live, Kafka;
-        "Threads per log directory that write large appends, including the flush thread, at most 16. By default \
-         there is one for every two CPU cores."
+        "Number of threads that write segments in each log directory, including the thread that flushes them. The \
+         maximum is 16. By default there is one for every two CPU cores."
     NUM_RECOVERY_THREADS_PER_DATA_DIR: i32 = "num.recovery.threads.per.data.dir", int(1), "2", NotYet, Live, Kafka;
         "Threads per log directory that load logs at startup and recover them after an unclean shutdown."
     REQUEST_TIMEOUT_MS: i32 = "request.timeout.ms", INT, "30000", AtStart, Idle, Kafka;

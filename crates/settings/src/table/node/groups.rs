@@ -3,11 +3,11 @@ use crate::table::*;
 settings! {
     OfNode:
     GROUPS_MAX_BYTES: i64 = "groups.max.bytes", LONG, "-1", Running, Live WhereSet, Raftsman;
-        "Memory for the groups that a broker coordinates and their members. Beyond it, new groups are rejected. \
-         -1 derives it from the memory limit."
+        "Memory budget for the groups that a broker coordinates, including their members. When it is full, new groups \
+         are rejected. -1 derives the budget from the memory limit."
     OFFSETS_MAX_BYTES: i64 = "offsets.max.bytes", LONG, "-1", Running, Live WhereSet, Raftsman;
-        "Memory for a broker's committed offsets and share group state. Beyond it, new groups cannot store offsets. \
-         -1 derives it from the memory limit."
+        "Memory budget for a broker's committed offsets and share group state. When it is full, new groups cannot \
+         store offsets. -1 derives the budget from the memory limit."
     GROUP_INITIAL_REBALANCE_DELAY_MS: i32 = "group.initial.rebalance.delay.ms", INT, "3000", AtStart, Live, Kafka;
         "How long an empty classic group waits for more members before its first rebalance. Defaults to 0 in a \
          single-node cluster."
@@ -66,8 +66,8 @@ settings! {
         "Maximum size of a consumer group."
     GROUP_CONSUMER_REGEX_REFRESH_INTERVAL_MS: i32 = "group.consumer.regex.refresh.interval.ms",
         int(10_000), "600000", AtStart, Live WhereSet, Kafka;
-        "Maximum delay before regex subscriptions pick up new topics. Raftsman does so within one heartbeat, \
-         whatever the value."
+        "Maximum delay before regex subscriptions pick up new topics. Raftsman picks them up within one heartbeat, \
+         regardless of this value."
     GROUP_CONSUMER_SESSION_TIMEOUT_MS: i32 = "group.consumer.session.timeout.ms", int(1), "45000", AtStart, Live, Kafka;
         "Time without a heartbeat after which a member of a consumer group is removed."
     GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS: i32 = "group.consumer.min.session.timeout.ms",

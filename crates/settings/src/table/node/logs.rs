@@ -24,13 +24,15 @@ settings! {
         "How long a broker keeps corrupt replicas that it has replaced, and committed records that it has truncated."
     LOG_REPAIR_MAX_SEGMENTS_PER_DAY: i32 = "log.repair.max.segments.per.day",
         int(1), "50", AtStart, Live WhereSet, Raftsman;
-        "After this many repairs within a day, another corrupt segment takes the log directory offline."
+        "Maximum segment repairs in a log directory within a day. The next corrupt segment takes the directory \
+         offline, unless its partition has no other in-sync replica."
     LOG_SCRUB_INTERVAL_MS: i64 = "log.scrub.interval.ms", long(-1), "1209600000", Running, Live WhereSet, Raftsman;
         "Period in which the scrubber reads and checks all segments of a log directory. At least 1000; -1 disables \
          scrubbing."
     LOG_SCRUB_MAX_BYTES_PER_SECOND: i64 = "log.scrub.max.bytes.per.second",
         long(65536), "2097152", Running, Live WhereSet, Raftsman;
-        "Limit on the scrubber's read rate in each log directory. It takes precedence over log.scrub.interval.ms."
+        "Limit on the scrubber's read rate in each log directory. The limit applies even if a full scrub then takes \
+         longer than log.scrub.interval.ms."
     LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS: i32 = "log.flush.offset.checkpoint.interval.ms",
         int(0), "60000", AtStart, Idle, Kafka;
         "Interval between checkpoints of log recovery points."
@@ -40,8 +42,8 @@ settings! {
     LOG_INITIAL_TASK_DELAY_MS: i64 = "log.initial.task.delay.ms", long(0), "30000", AtStart, Idle WhereSet, Kafka;
         "Delay between startup and the first log maintenance tasks; for tests."
     PRODUCER_IDS_MAX_BYTES: i64 = "producer.ids.max.bytes", LONG, "-1", Running, Live WhereSet, Raftsman;
-        "Memory for the producer IDs of all partitions of a broker. The least recently active ones are evicted first. \
-         -1 derives it from the memory limit."
+        "Memory budget for the producer IDs of all partitions of a broker. When it is full, the least recently active \
+         IDs are evicted. -1 derives the budget from the memory limit."
     PRODUCER_ID_EXPIRATION_MS: i32 = "producer.id.expiration.ms", int(1), "86400000", Running, Live, Kafka;
         "Idle time after which a partition expires a producer ID."
     PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS: i32 = "producer.id.expiration.check.interval.ms",

@@ -3,8 +3,9 @@ use crate::table::*;
 settings! {
     OfNode:
     LISTENERS: List = "listeners", LIST, "PLAINTEXT://:9092,CONTROLLER://:9093", NotYet, Live, Kafka;
-        "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces. \
-         A controller listener that is not set explicitly binds only the node's address among the voters, or loopback."
+        "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces. If you \
+         list no controller listener, a controller adds one on its own address, or on loopback in a single-node \
+         cluster."
     ADVERTISED_LISTENERS: List = "advertised.listeners", LIST, none, AtStart, Live, Kafka;
         "Address of each listener that is advertised to clients and other nodes. Required if it differs from the \
          bind address."
@@ -17,8 +18,8 @@ settings! {
     ADVERTISED_PORT: String = "advertised.port", TEXT, none, AtStart, Live WhereSet, Kafka;
         "Legacy advertised port of the PLAINTEXT listener, used only if advertised.listeners is not set."
     UNAUTHENTICATED_LISTENERS: List = "unauthenticated.listeners", LIST, none, AtStart, Live WhereSet, Raftsman;
-        "Reported by the node, which ignores a configured value: its listeners without authentication, if another \
-         listener requires authentication."
+        "Lists the node's listeners that require no authentication, if another of its listeners does require it. The \
+         node computes this value, and ignores a configured one."
     LISTENER_SECURITY_PROTOCOL_MAP: String = "listener.security.protocol.map",
         TEXT, "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", NotYet, Live, Kafka;
         "Security protocol of each listener, as NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."
@@ -30,8 +31,8 @@ settings! {
     EARLY_START_LISTENERS: List = "early.start.listeners", LIST, none, AtStart, Idle, Kafka;
         "Listeners that open before the authorizer is ready."
     NUM_NETWORK_THREADS: i32 = "num.network.threads", int(1), "3", Running, Live, Kafka;
-        "Threads that handle connections and process requests. The default is raised to twice \
-         num.replica.fetchers and to half the CPU cores (up to 32), and capped at the number of CPU cores."
+        "Threads that handle connections and process requests. The default is the largest of 3, twice \
+         num.replica.fetchers and half the CPU cores (up to 32), capped at the number of CPU cores."
     MAX_CONNECTIONS: i32 = "max.connections", int(0), "2147483647", Running, Live, Kafka;
         "Maximum client connections across all listeners, capped at half the open file limit. \
          listener.name.NAME.max.connections adds a per-listener limit."
@@ -46,9 +47,9 @@ settings! {
         "Idle time after which a connection is closed. A negative value disables the timeout."
     CONNECTIONS_FAILOVER_CLOSE_ENABLE: bool = "connections.failover.close.enable", BOOLEAN, "true", AtStart,
         Live WhereSet, Raftsman;
-        "After another broker has failed silently, closes the connections of librdkafka's idempotent producers and \
-         consumers once, so that they find the new leaders without waiting for their timeout. Also closes that of a \
-         transaction that is stuck before its offset commit, and that of an admin client whose controller has stopped."
+        "Whether the broker closes librdkafka connections so that the clients recover sooner after another broker \
+         fails. This affects consumers and idempotent producers after a host is lost, idle admin clients after a \
+         broker stops, and transactional producers that are stuck before their offset commit."
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live, Kafka;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live, Kafka;

@@ -17,7 +17,8 @@ settings! {
         "IDs of nodes that a takeover from Kafka, or its rollback, does not wait for. Must be identical on all \
          controllers."
     TAKEOVER_CLIENTS_VERIFIED: bool = "takeover.clients.verified", BOOLEAN, "false", AtStart, Live WhereSet, Raftsman;
-        "Confirms that the differences from Kafka that a takeover suspects do not affect your clients."
+        "Set to true to continue a takeover from Kafka that has found signs that clients would be rejected, after you \
+         have checked that none of your clients is affected."
     TAKEOVER_SKIP_UNREADABLE_RECORDS: bool = "takeover.skip.unreadable.records",
         BOOLEAN, "false", AtStart, Live WhereSet, Raftsman;
         "Allows a takeover from Kafka to drop group, offset and transaction records that Raftsman cannot read."
@@ -62,8 +63,8 @@ settings! {
          cluster-wide value overrides the active controller's server.properties."
     BROKER_DEMOTION_THRESHOLD_MS: i32 = "broker.demotion.threshold.ms",
         int(1), "100", ClusterWide, Live WhereSet, Raftsman;
-        "Minimum flush time or scheduling delay for which a broker is demoted. The value must also be five times that \
-         of the other brokers, for three seconds."
+        "Minimum flush time or scheduling delay at which a broker is demoted. The broker's measured time must also be \
+         at least five times that of the other brokers, for three seconds."
     AUTO_LEADER_REBALANCE_ENABLE: bool = "auto.leader.rebalance.enable", BOOLEAN, "true", AtStart, Live, Kafka;
         "Returns leadership to a partition's preferred replica once that replica is in sync."
     LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS: i64 = "leader.imbalance.check.interval.seconds",

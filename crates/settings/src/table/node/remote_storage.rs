@@ -5,7 +5,8 @@ settings! {
     REMOTE_LOG_STORAGE_SYSTEM_ENABLE: bool = "remote.log.storage.system.enable", BOOLEAN, "false", AtStart, Live, Kafka;
         "Enables object storage for tiered storage and backups. Set it on brokers and controllers."
     REMOTE_DELETE_DELAY_MS: i64 = "remote.delete.delay.ms", long(0), "3600000", AtStart, Live WhereSet, Raftsman;
-        "How long unreferenced objects stay in object storage, which limits how far back a restore can go."
+        "How long an object stays in object storage after it is no longer needed. This also limits how far back you \
+         can restore from a backup."
     REMOTE_CACHE_BYTES: i64 = "remote.cache.bytes", long(16_777_216), "268435456", AtStart, Live WhereSet, Raftsman;
         "Size of a broker's memory cache for reads from object storage. The default is lower with less than 4 GiB of memory."
     BACKUP_INTERVAL_MS: i64 = "backup.interval.ms", long(100), none, AtStart, Live WhereSet, Raftsman;

@@ -11,8 +11,8 @@ settings! {
         LONG, "5000", AtStart, Live, Kafka;
         "Interval between high watermark checkpoints. At least 50."
     NUM_REPLICA_FETCHERS: i32 = "num.replica.fetchers", int(1), "1", Running, Live, Kafka;
-        "Replication streams from each leader, at most 16. By default there is one for every four CPU cores, from \
-         1 to 8, and fewer in a cluster of more than five brokers."
+        "Number of replication streams that a broker opens to each broker that it replicates from, at most 16. By \
+         default there is one for every four CPU cores, from 1 to 8, and fewer in a cluster of more than five brokers."
     NUM_REPLICA_ALTER_LOG_DIRS_THREADS: i32 = "num.replica.alter.log.dirs.threads", INT, none, AtStart, Live, Kafka;
         "Threads that move replicas between log directories. Defaults to the number of directories."
     REPLICA_FETCH_BACKOFF_MS: i32 = "replica.fetch.backoff.ms", int(0), "1000", AtStart, Idle, Kafka;

@@ -50,7 +50,8 @@ settings! {
         "Whether clients must present a certificate (mTLS). A SASL_SSL listener uses only \
          listener.name.NAME.ssl.client.auth."
     SSL_PROTOCOL: String = "ssl.protocol", TEXT, "TLSv1.3", NotYet, Live, Kafka;
-        "Only validated: must be TLSv1.3, TLSv1.2, TLS or SSL. Use ssl.enabled.protocols to select TLS versions."
+        "Must be TLSv1.3, TLSv1.2, TLS or SSL, but has no other effect. Use ssl.enabled.protocols to select TLS \
+         versions."
     SSL_ENABLED_PROTOCOLS: List = "ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", NotYet, Live, Kafka;
         "Enabled TLS versions."
     SSL_CIPHER_SUITES: List = "ssl.cipher.suites", LIST, "", NotYet, Live, Kafka;

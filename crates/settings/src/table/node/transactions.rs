@@ -5,8 +5,8 @@ settings! {
     TRANSACTION_MAX_TIMEOUT_MS: i32 = "transaction.max.timeout.ms", int(1), "900000", AtStart, Live, Kafka;
         "Maximum transaction timeout that a producer may request."
     TRANSACTIONAL_IDS_MAX_BYTES: i64 = "transactional.ids.max.bytes", LONG, "-1", Running, Live WhereSet, Raftsman;
-        "Memory for the transactional IDs that a broker coordinates. Beyond it, new IDs are rejected. \
-         -1 derives it from the memory limit."
+        "Memory budget for the transactional IDs that a broker coordinates. When it is full, new IDs are rejected. -1 \
+         derives the budget from the memory limit."
     TRANSACTIONAL_ID_EXPIRATION_MS: i32 = "transactional.id.expiration.ms",
         int(1), "604800000", ClusterWide, Live, Kafka;
         "Idle time after which a transactional ID expires."
