@@ -1,6 +1,7 @@
 //! Counts the allocations and copies of single requests on three nodes.
 //! The binary must be linked dynamically to glibc.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::process::Command;
 use std::time::SystemTime;
@@ -33,6 +34,7 @@ pub struct CountedCluster {
     pub cluster: ProcessCluster,
     runtime: Runtime,
     directory: TempDir,
+    connections_per_topic: usize,
 }
 
 /// A topic with three replicas whose partitions node 1 leads.
@@ -41,7 +43,8 @@ pub struct CountedTopic<'a> {
     pub payload_bytes: usize,
     produce: ProduceRequest,
     records: i64,
-    connection: Connection,
+    connections: Vec<Connection>,
+    requests: Cell<usize>,
     runtime: &'a Runtime,
 }
 
@@ -59,7 +62,10 @@ impl CountedCluster {
     /// Starts a cluster for measuring CPU time, which the counters would increase. It does not support
     /// [`count`](CountedCluster::count).
     pub fn without_counters(program: &Path) -> CountedCluster {
-        CountedCluster::start_nodes(Some(program), &[], TempDir::new().expect("a temporary directory"))
+        let cluster = CountedCluster::start_nodes(Some(program), &[], TempDir::new().expect("a temporary directory"));
+        // A small request costs less on a network thread that also serves a follower, so use each thread in turn.
+        let cores = std::thread::available_parallelism().expect("the number of cores");
+        CountedCluster { connections_per_topic: cores.get(), ..cluster }
     }
 
     fn start_nodes(program: Option<&Path>, environment: &[(&str, &Path)], directory: TempDir) -> CountedCluster {
@@ -76,7 +82,7 @@ impl CountedCluster {
         }
         cluster.start_nodes();
         let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
-        CountedCluster { cluster, runtime, directory }
+        CountedCluster { cluster, runtime, directory, connections_per_topic: 1 }
     }
 
     /// Creates a topic for batches with this many records of 1 KiB.
@@ -95,10 +101,11 @@ impl CountedCluster {
         let topic_data = vec![TopicProduceData { name: Str::from(name), partition_data, ..Default::default() }];
         let produce = ProduceRequest { acks: -1, timeout_ms: 60_000, topic_data, ..Default::default() };
         let (address, runtime) = (self.cluster.nodes[0].client_address, &self.runtime);
-        let opened =
-            runtime.block_on(Connection::open(&address.ip().to_string(), address.port(), &ClientOptions::default()));
-        let (connection, payload_bytes) = (opened.expect("a connection"), batch.len() * partitions as usize);
-        let topic = CountedTopic { payload_bytes, produce, records, connection, runtime };
+        let (host, options) = (address.ip().to_string(), ClientOptions::default());
+        let open = |_| runtime.block_on(Connection::open(&host, address.port(), &options)).expect("a connection");
+        let connections = (0..self.connections_per_topic).map(open).collect();
+        let payload_bytes = batch.len() * partitions as usize;
+        let topic = CountedTopic { payload_bytes, produce, records, connections, requests: Cell::new(0), runtime };
         wait_until("node 1 to lead all partitions", WAIT_TIMEOUT, || topic.produce());
         topic
     }
@@ -133,7 +140,7 @@ impl CountedCluster {
 impl CountedTopic<'_> {
     /// Writes one batch to each partition with `acks=all`. Returns whether all were acknowledged.
     pub fn produce(&self) -> bool {
-        let response = self.runtime.block_on(async { self.connection.request(&self.produce, 11).await });
+        let response = self.runtime.block_on(async { self.next_connection().request(&self.produce, 11).await });
         response.expect("a response").responses[0].partition_responses.iter().all(|one| one.error_code == 0)
     }
 
@@ -147,8 +154,13 @@ impl CountedTopic<'_> {
         let topics = vec![FetchTopic { topic: name.clone(), partitions, ..Default::default() }];
         let request = FetchRequest { session_epoch: -1, max_bytes: i32::MAX, topics, ..Default::default() };
         let response =
-            self.runtime.block_on(async { self.connection.request(&request, 12).await }).expect("a response");
+            self.runtime.block_on(async { self.next_connection().request(&request, 12).await }).expect("a response");
         let records = response.responses[0].partitions.iter().flat_map(|one| &one.records);
         records.map(|records| records.len()).sum::<usize>() == self.payload_bytes
+    }
+
+    fn next_connection(&self) -> &Connection {
+        let request = self.requests.replace(self.requests.get() + 1);
+        &self.connections[request % self.connections.len()]
     }
 }
