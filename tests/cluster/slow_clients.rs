@@ -242,6 +242,35 @@ fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn batches_that_one_consumer_has_read_from_the_disk_are_zero_copy_for_the_next() {
+    let mut broker = Broker::start(1, &[("log.segment.bytes", "1048576")]);
+    // The second batch seals the first one's segment, and is too small for a zero-copy read.
+    broker.produce(0, 1_000_000);
+    broker.produce(0, 60_000);
+    let segment = broker.cluster.node(1).data().join("t-0/00000000000000000000.log");
+    let is_supported = matches!(rustix::fs::statfs(&segment).expect("the segment exists").f_type, 0xef53 | 0x5846_5342);
+    let zero_copy_bytes_of_a_consumer = || {
+        let before = broker.metric("raftsman_fetch_zero_copy_bytes_total ");
+        let mut consumer = Consumer::start(&broker);
+        wait_until("the consumer to read everything", WAIT_TIMEOUT, || {
+            consumer.read(2 * MIB);
+            consumer.records() == 2
+        });
+        broker.metric("raftsman_fetch_zero_copy_bytes_total ") - before
+    };
+    // The kernel may also evict the batch between the two consumers, so repeat both reads.
+    wait_until("a zero-copy read after a single read from the disk", WAIT_TIMEOUT, || {
+        let file = std::fs::File::open(&segment).expect("the segment opens");
+        file.sync_data().expect("the segment is synced");
+        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).expect("the segment is evicted");
+        drop(file);
+        assert_eq!(zero_copy_bytes_of_a_consumer(), 0, "evicted batches are verified again");
+        (zero_copy_bytes_of_a_consumer() > 0) == is_supported
+    });
+}
+
+#[test]
 fn a_node_serves_large_fetches_under_a_system_call_filter() {
     let broker = Broker::start_with(1, &[("log.segment.bytes", "1048576")], ProcessNode::start_hardened);
     (0..2).for_each(|_| broker.produce(0, 1_000_000));

@@ -11,8 +11,8 @@ use crate::scratch::forget_segments;
 use crate::setup::{add_tls_listeners, create_topic};
 
 const TOPIC: &str = "backlog";
-/// The reads of one round. The first fills the page cache. Raftsman verifies most batches again in the second, and
-/// can then send them without a copy, like those that it has just written.
+/// The reads of one round. The first fills the page cache. Raftsman verifies the batches in that read, and can then
+/// send most of them without a copy, like those that it has just written. The second read verifies the others.
 const READS: [&str; 4] = ["from the disk", "from the page cache", "from the page cache again", "the same with TLS"];
 
 /// One node with its backlog.

@@ -41,7 +41,7 @@ impl ReplicaManager {
             Ok(Ok(fetched)) => return Ok(fetched),
             Ok(Err(cold)) => {
                 let partition = partition.clone();
-                let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, cold));
+                let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, transfer, cold));
                 // Awaiting the task fails if the runtime cancels it because the broker is stopping.
                 reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
             }

@@ -109,13 +109,19 @@ impl Partition {
     }
 
     /// Continues a fetch on a thread that may block. Reads the missing data without the replica's
-    /// lock first, so that a slow disk does not delay appends.
-    pub fn fetch_from_disk(self: &Arc<Self>, read: FetchRead, mut cold: ColdRead) -> Result<Fetched, FetchError> {
+    /// lock first, so that a slow disk does not delay appends. With [`Transfer::ZeroCopy`], the batches
+    /// then count as verified, so the next consumer gets them without a copy.
+    pub fn fetch_from_disk(
+        self: &Arc<Self>,
+        read: FetchRead,
+        transfer: Transfer,
+        mut cold: ColdRead,
+    ) -> Result<Fetched, FetchError> {
         for _ in 0..MAX_COLD_READS {
             if !cold.load() {
                 break;
             }
-            match self.fetch_without_waiting(read, Transfer::Copy)? {
+            match self.fetch_without_waiting(read, transfer)? {
                 Ok(fetched) => return Ok(fetched),
                 Err(next) => cold = next,
             }

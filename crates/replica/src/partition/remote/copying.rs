@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use raftsman_log::{ReadError, SegmentSpan, TransactionMarker};
+use raftsman_log::{ReadError, SegmentSpan, TransactionMarker, Transfer};
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
 use raftsman_records::{BatchHeader, split_batches};
 use raftsman_tiering::{
@@ -377,8 +377,8 @@ fn read_piece(
             isolation: Isolation::ReadCommitted,
             allows_follower: false,
         };
-        let fetched = partition.fetch_without_waiting(read, raftsman_log::Transfer::Copy);
-        let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
+        let from_disk = |cold| partition.fetch_from_disk(read, Transfer::Copy, cold);
+        let fetched = match partition.fetch_without_waiting(read, Transfer::Copy).and_then(|it| it.or_else(from_disk)) {
             Ok(fetched) if !fetched.is_pending => fetched,
             // Upload the records that were read before the corrupt batch.
             Err(FetchError::Corrupt | FetchError::Repairing) if bytes > 0 => break,
