@@ -318,7 +318,8 @@ impl OffsetCopier {
         let sent = groups.iter().map(|it| it.group.clone()).collect();
         let request = CommitLinkOffsetsRequest { sender: host.node_id.0, groups: sent, rewound: rewound.to_vec() };
         let response = host.cluster.commit(broker, request).await;
-        // Without exclusions, the operator could not declare that a group has moved.
+        // A group with members in this cluster counts as moved during a migration. It also does at an older metadata
+        // version, where the operator cannot declare the move with `link exclude`.
         let allows_moves = self.is_migrating || !features::has_link_accounts(round.image);
         for (index, outgoing) in groups.iter().enumerate() {
             let id = &outgoing.group.group_id;

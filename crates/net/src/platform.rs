@@ -134,7 +134,8 @@ mod linux {
     }
 }
 
-/// Other systems do not charge socket buffers to a process, and a priority would apply to all its threads.
+/// Fallbacks for systems other than Linux. Socket buffers are not tuned, because these systems do not charge them to
+/// the process. Thread priorities are not lowered, because that would affect the whole process.
 #[cfg(not(target_os = "linux"))]
 mod portable {
     use std::io;

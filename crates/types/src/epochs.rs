@@ -13,8 +13,8 @@ integer_newtype!(
     PartitionEpoch, i32
 );
 integer_newtype!(
-    /// The metadata version of a broker's registration (KIP-631). A restarted broker gets a higher
-    /// one.
+    /// The version of the metadata image at which a broker registered (KIP-631). A restarted broker gets a higher
+    /// epoch.
     BrokerEpoch, i64
 );
 integer_newtype!(

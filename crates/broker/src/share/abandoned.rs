@@ -10,7 +10,8 @@ use raftsman_types::TopicIdPartition;
 
 use super::{GroupPartition, ShareService};
 
-/// A counter whose backlog is not measured here stays for this many periodic checks, so that it is still scraped.
+/// After this broker stops measuring a share partition's backlog, it keeps the partition's counter for this many
+/// periodic checks, so that the last value can still be scraped.
 const MAX_QUIET_CHECKS: u32 = 60;
 
 #[derive(Default)]

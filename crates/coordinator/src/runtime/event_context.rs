@@ -18,7 +18,7 @@ pub struct EventContext<'a, M: Machine> {
     pub deadlines: &'a mut Deadlines<M::Timer>,
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
-    /// The broker's budgets, to which a machine charges the state that is not stored.
+    /// The broker's memory budgets. The state machine uses them for state that exists only in memory.
     pub budgets: &'a Budgets,
     deferred: &'a DeferredResponses<M>,
     /// The latest write from earlier steps that must be committed before this step's responses and calls are sent.

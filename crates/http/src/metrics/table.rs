@@ -333,12 +333,13 @@ metrics! {
              unfinished record with the same `key`. The partition leader reports them once a member has fetched from \
              it.";
         SHARE_WAITING_LIMIT = Gauge "raftsman_share_waiting_limit_reached" ["group", "topic", "partition"]
-            "1 if the leader has stopped reading further records for the share group, because the limit on waiting \
-             records is reached.";
+            "1 if the leader has stopped reading further records for the share group, because too many records are \
+             waiting or unfinished.";
         SHARE_NEXT_DUE = Gauge "raftsman_share_next_due_timestamp_seconds" ["group", "topic", "partition"]
             "When the next backoff or delay ends, as Unix time.";
         SHARE_BLOCKING_OFFSET = Gauge "raftsman_share_blocking_offset" ["group", "topic", "partition"]
-            "Offset of the unfinished record that blocks the most later records in the share group.";
+            "Offset of the unfinished record that blocks the most later records in the share group. If none blocks \
+             others but the limit on waiting records is reached, this is the first waiting record.";
         SHARE_WAITING_REMOVED = Counter "raftsman_share_waiting_records_removed_total" []
             "Waiting records that retention or DeleteRecords removed before they were delivered.";
         DELAY_BLOCKING_OFFSET = Gauge "raftsman_delay_blocking_offset" ["topic", "partition"]
@@ -424,8 +425,8 @@ metrics! {
         FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" []
             "Fenced brokers, such as those that have stopped. 0 on standby controllers.";
         BROKEN_LINKS = Gauge "raftsman_broken_broker_links" []
-            "Broken network links between unfenced brokers, where one broker cannot connect to another. Each direction \
-             counts separately. 0 on standby controllers.";
+            "Broken network links between unfenced brokers, where one broker cannot stay connected to another. Each \
+             direction counts separately. 0 on standby controllers.";
         DEMOTED = Gauge "raftsman_broker_demoted" ["broker", "cause"]
             "1 if the broker is demoted for this cause: `disk`, `cpu`, `unreachable`, `full`, `flapping` or \
              `maintenance`. Only the active controller reports it.";

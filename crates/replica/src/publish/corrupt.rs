@@ -125,7 +125,8 @@ impl Publisher<'_> {
         synced.is_ok() && self.store_recovery_point(directory, &replica.name, None)
     }
 
-    /// Without its recovery point, a closed replica's unreadable records would count as never flushed.
+    /// Writes a closed replica's recovery point to the checkpoint file, and returns whether that succeeded. Without a
+    /// recovery point, recovery would treat the replica's unreadable records as never flushed.
     fn store_recovery_point(&self, directory: &Arc<Directory>, name: &TopicPartition, offset: Option<Offset>) -> bool {
         match offset {
             Some(offset) => directory.unopened.lock().insert(name.clone(), offset),

@@ -1,4 +1,5 @@
-//! A first pass over a text, which bounds the stack and the memory that a parser needs for it.
+//! Scans a `.proto` file before it is parsed. Rejects a file that is too large or too deeply nested, to bound the
+//! parser's stack and memory use.
 
 use crate::format::{MAX_SCHEMA_BYTES, MAX_SCHEMA_DEPTH};
 

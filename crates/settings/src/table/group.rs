@@ -81,7 +81,8 @@ settings! {
         "Whether members of the share group may renew acquisition locks."
     SHARE_RETRY_BACKOFF_MAX_MS: i32 = "share.retry.backoff.max.ms", int(0), "300000", Running, Live WhereSet, Raftsman;
         [Guard::Jobs(Lower, RETRIES_EARLY)]
-        "Upper limit for the retry backoff, which starts at share.retry.backoff.ms and doubles with each attempt."
+        "The retry backoff starts at share.retry.backoff.ms, and doubles with each attempt until it reaches this \
+         value. Jitter is added afterwards."
     SHARE_RETRY_BACKOFF_MS: i32 = "share.retry.backoff.ms", int(0), "0", Running, Live WhereSet, Raftsman;
         [Guard::Jobs(Lower, RETRIES_EARLY)]
         "Delay before the second delivery of a record. The delay doubles with each further attempt, and up to 20% \

@@ -181,12 +181,12 @@ settings! {
         &[same(node::LOG_REMOTE_COPY_LAG_BYTES)];
         [Copied::Never, Restored::IfTiered, Guard::Never]
         "Delays the upload of a closed segment until this many newer bytes follow it, or until remote.copy.lag.ms is \
-         reached. -1 uses local.retention.bytes. If either lag setting is 0, there is no delay."
+         reached. -1 uses local.retention.bytes. If either lag setting is 0, or both are unlimited, there is no delay."
     REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live, Kafka,
         &[same(node::LOG_REMOTE_COPY_LAG_MS)];
         [Copied::Never, Restored::IfTiered, Guard::Never]
         "Delays the upload of a closed segment until its newest record is this old, or until remote.copy.lag.bytes is \
-         reached. -1 uses local.retention.ms. If either lag setting is 0, there is no delay."
+         reached. -1 uses local.retention.ms. If either lag setting is 0, or both are unlimited, there is no delay."
     REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Live, Kafka;
         [Copied::Never, Restored::IfTiered, Guard::Never]
         "Stops uploads to object storage. Uploaded records remain readable until they expire."

@@ -13,7 +13,7 @@ use crate::schema_registry::{RegistryClient, RegistryError, format_of_class, par
 
 /// All schemas are forgotten when their texts have more bytes than this.
 const MAX_CACHED_BYTES: usize = 16 << 20;
-/// What an entry counts beyond its text, so that tiny schemas are limited too.
+/// The overhead that each cached schema adds to the cache's size, so that the number of tiny schemas is limited too.
 const ENTRY_BYTES: usize = 1024;
 
 pub struct Decoder {

@@ -1,4 +1,4 @@
-//! The hosts that clients get on a listener without a configured one.
+//! Tests which host is advertised to each client if a listener has no configured advertised host.
 
 use std::net::SocketAddr;
 use std::time::Instant;

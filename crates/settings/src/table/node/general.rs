@@ -50,11 +50,12 @@ settings! {
          priority, followed by those with the latest commits."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet, Raftsman;
         "host:port of the web console, or none to disable it. On a broker that uses SASL/PLAIN without TLS or an \
-         authorizer, the console is disabled unless you set console.listener or console.login.enable=true."
+         authorizer, the console is disabled unless you set console.listener, console.oidc.issuer or \
+         console.login.enable=true."
     CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
-        "Whether the console requires authentication. Defaults to true if console.oidc.issuer is set, or if a listener \
-         requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol. On a broker that uses \
-         SASL/PLAIN without TLS or an authorizer, the default is false."
+        "Whether the console requires authentication. Defaults to true if console.oidc.issuer is set. It also defaults \
+         to true if a listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol, unless \
+         the broker uses SASL/PLAIN without TLS or an authorizer."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet, Raftsman;
         "Additional host names that the console accepts, such as that of a reverse proxy."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
@@ -101,8 +102,8 @@ settings! {
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle, Kafka;
         "Threads for background tasks."
     NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", Running, Live, Kafka;
-        "Number of threads that write segments in each log directory, including the thread that flushes them. The \
-         maximum is 16. By default there is one for every two CPU cores."
+        "Number of threads that write large appends to segments in each log directory, including the thread that syncs \
+         the segments. The maximum is 16. By default there is one for every two CPU cores."
     NUM_RECOVERY_THREADS_PER_DATA_DIR: i32 = "num.recovery.threads.per.data.dir", int(1), "2", NotYet, Live, Kafka;
         "Threads per log directory that load logs at startup and recover them after an unclean shutdown."
     REQUEST_TIMEOUT_MS: i32 = "request.timeout.ms", INT, "30000", AtStart, Idle, Kafka;

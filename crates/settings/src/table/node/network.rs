@@ -4,8 +4,8 @@ settings! {
     OfNode:
     LISTENERS: List = "listeners", LIST, "PLAINTEXT://:9092,CONTROLLER://:9093", NotYet, Live, Kafka;
         "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces. If you \
-         list no controller listener, a controller adds one on its own address, or on loopback in a single-node \
-         cluster."
+         list no controller listener, a controller adds one on its address in controller.quorum.voters. A single node \
+         without quorum settings adds it on loopback."
     ADVERTISED_LISTENERS: List = "advertised.listeners", LIST, none, AtStart, Live, Kafka;
         "Address of each listener that is advertised to clients and other nodes. Required if it differs from the \
          bind address."
@@ -48,8 +48,8 @@ settings! {
     CONNECTIONS_FAILOVER_CLOSE_ENABLE: bool = "connections.failover.close.enable", BOOLEAN, "true", AtStart,
         Live WhereSet, Raftsman;
         "Whether the broker closes librdkafka connections so that the clients recover sooner after another broker \
-         fails. This affects consumers and idempotent producers after a host is lost, idle admin clients after a \
-         broker stops, and transactional producers that are stuck before their offset commit."
+         fails. This affects consumers and idempotent producers (once, after a host is lost), idle admin clients after \
+         a broker stops, and transactional producers that are stuck before their offset commit."
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live, Kafka;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live, Kafka;
