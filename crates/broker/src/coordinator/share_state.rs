@@ -70,14 +70,18 @@ impl ShareStateService {
     /// Sends a request to its share-partition's coordinator, which may be this or another broker. Retries for up to
     /// `max_wait` while the coordinator is moving or loading.
     pub async fn ask(&self, request: &Request, max_wait: Duration) -> Reply {
+        self.ask_with_key(&request.key.name(), request, max_wait).await
+    }
+
+    /// Like [`ask`](Self::ask), for a caller that already has the coordinator key, which is [`Key::name`].
+    pub(crate) async fn ask_with_key(&self, key: &str, request: &Request, max_wait: Duration) -> Reply {
         let asked_at = Instant::now();
-        let key = request.key.name();
         loop {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
-            let response = match leader_of::<ShareState>(&image, &key) {
+            let response = match leader_of::<ShareState>(&image, key) {
                 Some(leader) if leader == self.own_id => {
-                    self.ask_shard(&key, &RequestContext::this_broker(), request).await
+                    self.ask_shard(key, &RequestContext::this_broker(), request).await
                 }
                 Some(leader) => ask_share_state(&self.peers, leader, request).await,
                 None => Err(ErrorCode::CoordinatorNotAvailable),

@@ -81,6 +81,8 @@ pub(crate) struct Driver {
     pub(super) at: TopicIdPartition,
     pub(super) leader_epoch: LeaderEpoch,
     pub(super) key: Key,
+    /// The [name](Key::name) of `key`, which every write needs.
+    key_name: String,
     /// Held while a member reads and acquires, so that two members do not read the same records.
     pub(super) fetching: tokio::sync::Mutex<()>,
     inner: Mutex<Inner>,
@@ -172,6 +174,7 @@ impl Driver {
             shared: Arc::clone(shared),
             at,
             leader_epoch,
+            key_name: key.name(),
             key,
             fetching: tokio::sync::Mutex::default(),
             inner: Mutex::new(Inner {
@@ -408,7 +411,7 @@ impl Driver {
         if let Progress::Lost(error) = *self.progress.borrow() {
             return Err(error);
         }
-        self.shared.states.ask(request, self.shared.write_timeout).await.map(drop)
+        self.shared.states.ask_with_key(&self.key_name, request, self.shared.write_timeout).await.map(drop)
     }
 
     async fn store_changes(self: Arc<Self>) {

@@ -23,6 +23,7 @@ pub(super) use offsets::delete_states;
 
 use super::authorize::{Operation, Resource};
 use super::{BrokerState, Context};
+use crate::share::ShareGroupSettings;
 
 /// Whether share groups are enabled, which requires that every broker supports them.
 pub(super) fn serves_share_groups(state: &BrokerState) -> bool {
@@ -30,18 +31,19 @@ pub(super) fn serves_share_groups(state: &BrokerState) -> bool {
 }
 
 /// Validates the group id and member id of a ShareFetch or ShareAcknowledge request, and authorizes Read on the group.
+/// Returns both ids and the group's settings.
 fn check_member<'a>(
     ctx: &Context,
     group_id: Option<&'a Str>,
     member_id: Option<&'a Str>,
-) -> Result<(&'a Str, &'a Str), ErrorCode> {
-    if !serves_share_groups(&ctx.state) {
-        return Err(ErrorCode::UnsupportedVersion);
-    }
+) -> Result<(&'a Str, &'a Str, ShareGroupSettings), ErrorCode> {
+    let group = group_id.map_or("", |group| group);
+    let settings = ctx.share.settings(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let settings = settings.ok_or(ErrorCode::UnsupportedVersion)?;
     let given = |text: Option<&'a Str>| text.filter(|text| !text.is_empty()).ok_or(ErrorCode::InvalidRequest);
     let group_id = given(group_id)?;
     match ctx.is_authorized(Operation::Read, Resource::Group(group_id)) {
-        true => Ok((group_id, given(member_id)?)),
+        true => Ok((group_id, given(member_id)?, settings)),
         false => Err(ErrorCode::GroupAuthorizationFailed),
     }
 }

@@ -23,7 +23,9 @@ pub async fn handle(
     let group = request.group_id.clone();
     let member = request.member_id.clone();
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok((group, member)) => acknowledge(ctx, group, member, request).await.unwrap_or_else(rejection),
+        Ok((group, member, settings)) => {
+            acknowledge(ctx, group, member, settings, request).await.unwrap_or_else(rejection)
+        }
         Err(error) => rejection(error),
     })
 }
@@ -36,9 +38,9 @@ async fn acknowledge(
     ctx: &Context,
     group: &Str,
     member: &Str,
+    settings: ShareGroupSettings,
     request: ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
-    let settings = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let acks = read(request.topics)?;
     check_renewals(&acks, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;

@@ -1,7 +1,7 @@
 //! ShareFetch (key 78): a member of a share group acquires records, and acknowledges records that it acquired earlier
 //! (KIP-932).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -52,8 +52,8 @@ pub async fn handle(
     let space = ctx.quotas.remaining_fetch_quota();
     let mut memory = ctx.state.responses.reservation();
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok((group, member)) => {
-            fetch(ctx, group, member, &request, space.ok(), &mut memory).await.unwrap_or_else(rejection)
+        Ok((group, member, settings)) => {
+            fetch(ctx, group, member, settings, &request, space.ok(), &mut memory).await.unwrap_or_else(rejection)
         }
         Err(error) => rejection(error),
     };
@@ -73,11 +73,11 @@ async fn fetch(
     ctx: &Context,
     group: &Str,
     member: &Str,
+    settings: ShareGroupSettings,
     request: &ShareFetchRequest,
     quota_bytes: Option<usize>,
     memory: &mut Reservation,
 ) -> Result<ShareFetchResponse, ErrorCode> {
-    let settings = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let acks = acks(request)?;
     check_renewals(&acks, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
@@ -191,6 +191,9 @@ async fn load(
     settings: &ShareGroupSettings,
     partitions: &[TopicIdPartition],
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
+    if partitions.is_empty() {
+        return BTreeMap::new();
+    }
     let each = stream::iter(partitions.to_vec())
         .map(|at| async move { ctx.state.share.refresh(group, at, settings).await.err().map(|error| (at, error)) });
     let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
@@ -396,13 +399,14 @@ fn build_response(
 ) -> ShareFetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, true);
-    let all: BTreeSet<TopicIdPartition> = results.keys().chain(acknowledged.keys()).copied().collect();
+    for at in acknowledged.keys() {
+        results.entry(*at).or_insert_with(|| Ok(AcquiredBatches::default()));
+    }
     let mut responses: Vec<ShareFetchableTopicResponse> = Vec::new();
-    for at in all {
-        let (error, batches) = match results.remove(&at) {
-            Some(Ok(batches)) => (ErrorCode::None, batches),
-            Some(Err(error)) => (error, AcquiredBatches::default()),
-            None => (ErrorCode::None, AcquiredBatches::default()),
+    for (at, result) in results {
+        let (error, batches) = match result {
+            Ok(batches) => (ErrorCode::None, batches),
+            Err(error) => (error, AcquiredBatches::default()),
         };
         let acknowledge_error = acknowledged.get(&at).copied().unwrap_or(ErrorCode::None);
         let has_moved = [error, acknowledge_error].contains(&ErrorCode::NotLeaderOrFollower);
