@@ -15,6 +15,8 @@ use crate::report::{Result, figure, median, quartiles};
 
 /// The number of blocks for each binary and kind of request.
 const BLOCKS: i64 = 30;
+/// How often a block fetches its batches. A single pass takes a few milliseconds, so heartbeats would distort it.
+const FETCH_PASSES: u32 = 10;
 /// How long a new cluster has work left from its start.
 const SETTLING_TIME: Duration = Duration::from_secs(15);
 
@@ -65,16 +67,18 @@ fn compare_idle(programs: &[PathBuf; 2]) -> Result {
 fn compare_produce_and_fetch(programs: &[PathBuf; 2], partitions: i32, records: i64, per_block: i64) -> Result {
     let clusters = programs.each_ref().map(|program| CountedCluster::without_counters(program));
     let topics = clusters.each_ref().map(|cluster| cluster.topic(partitions, records));
-    let measure = |side: usize, block: i64, request: &dyn Fn(i64) -> bool| {
+    let measure = |side: usize, block: i64, passes: u32, request: &dyn Fn(i64) -> bool| {
         let before = ThreadTimes::of_nodes(&clusters[side].cluster)?;
-        if !(block * per_block..(block + 1) * per_block).all(request) {
+        if !(0..passes).flat_map(|_| block * per_block..(block + 1) * per_block).all(request) {
             return Err("a request failed".into());
         }
-        Ok(ThreadTimes::of_nodes(&clusters[side].cluster)?.since(&before).div_f64(per_block as f64))
+        Ok(ThreadTimes::of_nodes(&clusters[side].cluster)?.since(&before).div_f64(per_block as f64) / passes)
     };
     let case = format!("{partitions} × {records} KiB");
-    compare(&format!("Produce, {case}"), |side, block| measure(side, block, &|_| topics[side].produce()))?;
-    compare(&format!("Fetch, {case}"), |side, block| measure(side, block, &|batch| topics[side].fetch(batch)))
+    compare(&format!("Produce, {case}"), |side, block| measure(side, block, 1, &|_| topics[side].produce()))?;
+    compare(&format!("Fetch, {case}"), |side, block| {
+        measure(side, block, FETCH_PASSES, &|batch| topics[side].fetch(batch))
+    })
 }
 
 /// Prints one row. `measure` gets the side, which is 0 for this build and 1 for the other, and the number of the block.
