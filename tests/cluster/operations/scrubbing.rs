@@ -126,6 +126,9 @@ fn the_scrubber_finds_records_without_an_intact_copy_and_health_names_the_remedy
     assert!(skip.wait(WAIT_TIMEOUT).success(), "{}", skip.output());
     wait_for_health(cluster.node(1), true, &["Quarantine: "]);
     assert_verify(cluster.node(1), "", true, &[]);
+    let server = cluster.node(1).client_address.to_string();
+    let mut export = RunningCommand::start(&["quarantine", "export", "orders", "-b", &server], |_| ());
+    assert!(!export.wait(WAIT_TIMEOUT).success() && export.output().contains("only skipped"), "{}", export.output());
 }
 
 #[test]

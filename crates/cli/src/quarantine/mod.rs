@@ -97,8 +97,14 @@ pub fn run(Arguments { target, verb }: &Arguments) -> Result<ExitCode, Failure> 
             }
             Verb::Export { topic, filter, kind, uncommitted } => {
                 let mut entries = find(&client, Some(topic), filter, &mut problems).await?;
+                let has_only_skipped = !entries.is_empty() && entries.iter().all(|it| it.directory.kind == "skipped");
                 entries.retain(|entry| entry.directory.kind == kind.as_str());
-                if entries.is_empty() {
+                if has_only_skipped {
+                    problems.push(format!(
+                        "the quarantine has only skipped data of {topic}, which is corrupt and cannot be exported; \
+                         `raftsman quarantine list --json` shows where it is"
+                    ));
+                } else if entries.is_empty() {
                     problems.push(format!("no {kind} records of {topic} were found; see `raftsman quarantine list`"));
                 } else {
                     problems.extend(export::run(&client, &entries, *uncommitted).await?);
