@@ -2,7 +2,8 @@
 //!
 //! Such a process cannot tell a late peer from its own lateness. If it gave up on the peer, the reconnects and elections
 //! would cost more CPU, and cause further timeouts. The shortage is measured by how late each [`sleep_until`]
-//! ends. The idea is the "local health" of Lifeguard (Dadgar, Phillips and Currey, 2018).
+//! ends, which includes the heartbeats' sleeps but not the connections' own timers.
+//! The idea is the "local health" of Lifeguard (Dadgar, Phillips and Currey, 2018).
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

@@ -17,6 +17,9 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, execute, repository, wait_until};
 
+/// The default on two cores. A fixed number gives the same placement of connections on every machine.
+const NETWORK_THREADS: usize = 2;
+
 /// Sums over all nodes.
 #[derive(Debug, Clone, Copy)]
 pub struct Counts {
@@ -64,8 +67,7 @@ impl CountedCluster {
     pub fn without_counters(program: &Path) -> CountedCluster {
         let cluster = CountedCluster::start_nodes(Some(program), &[], TempDir::new().expect("a temporary directory"));
         // A small request costs less on a network thread that also serves a follower, so use each thread in turn.
-        let cores = std::thread::available_parallelism().expect("the number of cores");
-        CountedCluster { connections_per_topic: cores.get(), ..cluster }
+        CountedCluster { connections_per_topic: NETWORK_THREADS, ..cluster }
     }
 
     fn start_nodes(program: Option<&Path>, environment: &[(&str, &Path)], directory: TempDir) -> CountedCluster {
@@ -74,7 +76,7 @@ impl CountedCluster {
         let program = program.map(Path::to_owned);
         let mut cluster = ProcessCluster::prepare(&ClusterOptions { ends_with_thread: true, program, ..options });
         for node in &mut cluster.nodes {
-            node.unset("num.network.threads");
+            node.set("num.network.threads", &NETWORK_THREADS.to_string());
             node.set("num.replica.fetchers", "1");
             for (name, path) in environment {
                 node.set_environment(name, &path.display().to_string());
