@@ -38,7 +38,7 @@ start() {
 program "$1" usr/local/bin/raftsman
 program "$here/raftsman.sh" $prepare
 install -m 644 "$here/variables.sh" "$here/directories.sh" "$here/volumes.sh" "$here/topics.sh" "$here/conventions.sh" \
-    "$image/usr/local/lib/raftsman"
+    "$here/stock.sh" "$image/usr/local/lib/raftsman"
 tools=''
 for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
     tool=${file##*/}
@@ -111,7 +111,7 @@ for name in server broker controller; do
     sed 's/bootstrap.servers=/voters=1@/' "$config/$name.properties" >"$config/kraft/$name.properties"
 done
 for name in producer consumer; do echo bootstrap.servers=localhost:9092 >"$config/$name.properties"; done
-cp -R "$config" "$image/usr/local/lib/raftsman"
+cp -R --preserve=timestamps "$config" "$image/usr/local/lib/raftsman"
 chmod -R a+w "$config"
 cp -Rp "$config/kraft" "$image/etc/kafka"
 # Scripts for Confluent's image name this file. The settings are in the variables.

@@ -1,73 +1,8 @@
-# Debezium's variables, Bitnami's initial controllers, the REST listener of confluent-local and the stock files. For raftsman.sh.
+# Debezium's variables, Bitnami's initial controllers and the REST listener of confluent-local. For raftsman.sh.
 # shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file and $program, and directories.sh sets $directories
-# shellcheck disable=SC2030,SC2031 # is_complete changes $file only for its own checks
 
 # The variables that images before 0.5.0 ignored.
 CONVENTIONS='^(NODE_ID|BROKER_ID|NODE_ROLE|ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS|KAFKA_INITIAL_CONTROLLERS|KAFKA_REST_LISTENERS)$'
-# Unchanged copies of the files in /opt/kafka/config.
-STOCK=/usr/local/lib/raftsman/config
-# Replaces a stock file, with only the lines that the user has added or changed.
-WITHOUT_STOCK=/tmp/raftsman-without-stock.properties
-
-# appended_lines STOCK_FILE FILE: prints what follows the stock lines, or nothing if they were changed.
-appended_lines() {
-    [ -f "$1" ] && [ -r "$2" ] &&
-        awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' "$1" "$2"
-}
-
-# Whether a file configures a node without further lines, or has done so before there were stock files.
-is_complete() (
-    file=$1
-    { [ -n "$(last_value process.roles <"$1")" ] && [ -n "$(last_value controller.listener.names <"$1")" ]; } ||
-        is_from_earlier_image || predates_conventions 2>/dev/null
-)
-
-# Prints the file to read in place of $file. Scripts for Strimzi's image give paths relative to /opt/kafka.
-resolve_file() {
-    local path="$file" copy="$WITHOUT_STOCK" name="${file##*/}"
-    if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
-    case $(cd "$(dirname "$path")" 2>/dev/null && pwd)/$name in
-        *kraft/"$name") name=kraft/$name ;;
-        *config/"$name") ;;
-        *) name='' ;;
-    esac
-    # Before 0.5.0, the files did not exist, so a script could write all of one with >>.
-    if [ -n "$(appended_lines "$STOCK/$name" "$path")" ]; then
-        appended_lines "$STOCK/$name" "$path" >"$copy"
-        if [ "$name" = server.properties ] || is_complete "$copy"; then path=$copy; fi
-    # Before Kafka 4, this file had no KRaft settings, and a script for ZooKeeper does not override them.
-    elif [ "$name" = server.properties ] && grep -qsxF "$(head -n 1 "$STOCK/$name")" "$path" &&
-        [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
-        { echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' "$STOCK/$name" "$path"; } >"$copy"
-        path=$copy
-    fi
-    echo "$path"
-}
-
-# Whether $file is a stock file, possibly with appended lines.
-is_from_stock() {
-    local stock
-    for stock in "$STOCK/${file##*/}" "$STOCK/kraft/${file##*/}"; do
-        if [ -f "$stock" ] && head -n "$(wc -l <"$stock")" "$file" 2>/dev/null | cmp -s - "$stock"; then return; fi
-    done
-    [ "$file" = "$WITHOUT_STOCK" ]
-}
-
-# A script that writes its file only if there is none now finds a stock file. The node must not start without its data.
-refuse_stock_file_beside_data() {
-    local found
-    if ! is_from_stock || any has_data "$directories"; then return; fi
-    # Only a directory that the user has not chosen can be the wrong one.
-    case ${directories%%,*} in "$(new_directory)" | /tmp/kraft-*-logs) ;; *) return 0 ;; esac
-    while read -r kind _ volume; do
-        case $kind$volume/ in rw/proc/* | rw/sys/* | rw/dev/* | ro*) continue ;; esac
-        found=$(find "$volume" -maxdepth 4 -name meta.properties -exec grep -l '^raftsman\.joined=true' {} + 2>/dev/null | head -n 1)
-        [ -z "$found" ] || fail "this node would start empty from the image's stock file, without the data in ${found%/*}. If a" \
-            "script writes that file only when it is missing, make it write the file always. To start empty, name another directory in log.dirs"
-    done <<END
-$(mounts)
-END
-}
 
 # Whether the node has joined its cluster while the variables were ignored. They could change its ID, directory or ports.
 predates_conventions() (

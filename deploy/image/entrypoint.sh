@@ -10,6 +10,10 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
         export KAFKA_LOG_DIRS=$folder/raftsman IMAGE_LOG_DIRS=$folder/raftsman
     fi
 done
+if [ "$1" != link ] && which -- "$1" >/dev/null; then (
+    for name in directories volumes stock; do . /usr/local/lib/raftsman/$name.sh; done
+    hide_stock_files_from_older_script "$@"
+); fi
 # Commands for Strimzi's image have paths relative to /opt/kafka. Changing to it would move a relative data directory.
 for path in /opt/kafka/*; do
     name=${path##*/}

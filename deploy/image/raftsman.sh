@@ -47,6 +47,7 @@ done
 . /usr/local/lib/raftsman/volumes.sh
 . /usr/local/lib/raftsman/topics.sh
 . /usr/local/lib/raftsman/conventions.sh
+. /usr/local/lib/raftsman/stock.sh
 resolved=$(resolve_file)
 for word; do
     case $word in "$file" | "--config=$file") word=${word%"$file"}$resolved ;; esac

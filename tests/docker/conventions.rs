@@ -1,10 +1,8 @@
-//! The variables of Debezium's image and of `confluent-local`, and scripts that start from the stock files.
+//! The variables of Debezium's image and of `confluent-local`, and the address that an older node advertises.
 
 use std::fs;
 
-use raftsman_testkit::raftsman_binary;
-
-use super::container::{Container, JOINED, ROOT, SERVER, assert_rejected, assert_started};
+use super::container::{Container, JOINED, ROOT, SERVER, assert_started};
 
 const VARIABLES: [&str; 5] = [
     "NODE_ID=2",
@@ -57,65 +55,6 @@ fn the_variables_neither_override_a_file_nor_drop_a_protection() {
     container.write("/my.properties", "broker.id=5\nprocess.roles=controller\nadvertised.host.name=mine\n");
     let command = ["KAFKA_REST_AUTHENTICATION_METHOD=BASIC", "/entrypoint.sh", "server", "/my.properties"];
     assert_not_translated(&assert_started(container.run(ROOT, &VARIABLES, &command), &[]));
-}
-
-#[test]
-#[ignore = "needs root"]
-fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output() {
-    let kraft = "sed -i s/num.partitions=1/num.partitions=2/ config/kraft/server.properties
-        ./bin/kafka-storage.sh format --standalone -t any -c config/kraft/server.properties
-        ./bin/kafka-server-start.sh config/kraft/server.properties";
-    let zookeeper = "for role in server broker controller; do raftsman server --check config/$role.properties; done
-        bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
-        --override broker.id=0 --override listeners=PLAINTEXT://:9092";
-    let appended = "echo broker.id=5 >>/opt/kafka/config/server.properties
-        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
-    // The stock `log.dirs` would override `log.dir`, and is made unusable.
-    let own_directory = "rm -rf /tmp/kraft-combined-logs; touch /tmp/kraft-combined-logs
-        echo log.dir=/tmp/own >>/opt/kafka/config/server.properties
-        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
-    for (user, start) in [(ROOT, kraft), (ROOT, appended), (ROOT, own_directory), ("1001:0", zookeeper)] {
-        let script = format!(
-            "{start} >/tmp/out &
-            for _ in $(seq 1200); do grep -s is-ready /tmp/out && exit; kill -0 $!; sleep 0.1; done; exit 1"
-        );
-        let container = Container::new().with_program(raftsman_binary());
-        let command = ["/entrypoint.sh", "sh", "-ec", &script];
-        assert_started(container.run(user, &["RAFTSMAN_READY_MESSAGE=is-ready"], &command), &[]);
-    }
-}
-
-#[test]
-#[ignore = "needs root"]
-fn appended_lines_replace_a_stock_file_if_they_are_complete_or_lead_to_older_data() {
-    let stock = "/opt/kafka/config/kraft/server.properties";
-    let own = "/tmp/raftsman-without-stock.properties";
-    for (lines, expected) in
-        [("log.dir=/new", stock), ("log.dir=/old", own), ("process.roles=broker controller.listener.names=C", own)]
-    {
-        let container = Container::new();
-        container.write("/old/meta.properties", JOINED);
-        container.write("/old/.image-rules", "");
-        let script = format!("printf '%s\\n' {lines} >>{stock}; /entrypoint.sh server {stock}");
-        assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &[&format!("words=server {expected}")]);
-    }
-}
-
-#[test]
-#[ignore = "needs root"]
-fn an_older_script_never_starts_empty_from_a_stock_file() {
-    let mut container = Container::new();
-    container.mount("own", "/var/lib/raftsman");
-    let data = container.mount("kafka", "/old").join("kafka/logs");
-    fs::create_dir_all(&data).unwrap();
-    fs::write(data.join("meta.properties"), JOINED).unwrap();
-    let run = |script: &str| container.run(ROOT, &[], &["sh", "-ec", &format!("cd /opt/kafka/config; {script}")]);
-    let start = "/entrypoint.sh server server.properties";
-    for before in ["true", "echo num.partitions=2 >>server.properties"] {
-        assert_rejected(run(&format!("{before}; {start}")), "without the data in /old/kafka/logs");
-    }
-    let appended = run(&format!("echo log.dir=/old/kafka/logs >>server.properties; {start}"));
-    assert_started(appended, &["words=server /tmp/raftsman-without-stock.properties"]);
 }
 
 #[test]

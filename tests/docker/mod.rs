@@ -8,6 +8,7 @@ mod container;
 mod conventions;
 mod scripts;
 mod start;
+mod stock_files;
 mod volumes;
 
 use std::net::TcpListener;
