@@ -1,6 +1,6 @@
 # The stock files in /opt/kafka/config, which images before 0.5.0 did not have. For entrypoint.sh and raftsman.sh.
 # shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file, and directories.sh sets $directories
-# shellcheck disable=SC2030,SC2031 # is_complete changes $file only for its own checks
+# shellcheck disable=SC2030,SC2031 # leads_to_older_data changes $file only for its own checks
 
 # Unchanged copies of the files in /opt/kafka/config.
 STOCK=/usr/local/lib/raftsman/config
@@ -13,12 +13,16 @@ appended_lines() {
         awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' "$1" "$2"
 }
 
-# Whether a file configures a node without further lines, or has done so before there were stock files.
-is_complete() (
+# Whether a file configures a node without further lines.
+is_complete() { [ -n "$(last_value process.roles <"$1")" ] && [ -n "$(last_value controller.listener.names <"$1")" ]; }
+
+leads_to_older_data() (
     file=$1
-    { [ -n "$(last_value process.roles <"$1")" ] && [ -n "$(last_value controller.listener.names <"$1")" ]; } ||
-        is_from_earlier_image || predates_conventions 2>/dev/null
+    is_from_earlier_image || predates_conventions 2>/dev/null
 )
+
+# The program recognizes a stock file by this line, and rejects it for a node that was created with other settings.
+stock_header() { head -n 1 "$STOCK/server.properties"; }
 
 # Prints the file to read in place of $file. Scripts for Strimzi's image give paths relative to /opt/kafka.
 resolve_file() {
@@ -32,11 +36,13 @@ resolve_file() {
     # Before 0.5.0, the files did not exist, so a script could write all of one with >>.
     if [ -n "$(appended_lines "$STOCK/$name" "$path")" ]; then
         appended_lines "$STOCK/$name" "$path" >"$copy"
-        if [ "$name" = server.properties ] || is_complete "$copy"; then path=$copy; fi
+        if [ "$name" = server.properties ] || is_complete "$copy" || leads_to_older_data "$copy"; then path=$copy; fi
+        # The script may have skipped writing the rest of its file.
+        is_complete "$copy" || { echo && stock_header; } >>"$copy"
     # Before Kafka 4, this file had no KRaft settings, and a script for ZooKeeper does not override them.
-    elif [ "$name" = server.properties ] && grep -qsxF "$(head -n 1 "$STOCK/$name")" "$path" &&
+    elif [ "$name" = server.properties ] && grep -qsxF "$(stock_header)" "$path" &&
         [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
-        { echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' "$STOCK/$name" "$path"; } >"$copy"
+        { stock_header && echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' "$STOCK/$name" "$path"; } >"$copy"
         path=$copy
     fi
     echo "$path"
@@ -84,9 +90,11 @@ script_has() { printf '%s\n' "$script" | grep -qE -e "$1"; }
 
 # In Kafka's images, the directory exists, so a script that creates it expects no stock files.
 creates_config_directory() {
-    local arguments='( +[^ ;&|]+)* +/opt/kafka/config(/kraft)?' end=' *([;&|)]|$)'
-    if script_has "(^|[ ;&|(])ln$arguments$end"; then return; fi
-    script_has "mkdir$arguments/?( |$end)" && script_has '(\[|test|!) +-[defs] |cp -n'
+    local directory='/opt/kafka/config(/kraft)?' end=' *([;&|)]|$)'
+    local tested='(/opt/kafka/config[^ ]*|[$]\{?[[:alnum:]_]+\}?(/(server|broker|controller)\.properties)?)( |;|$)'
+    # A source with a dot in its name is probably a file that is linked into the directory.
+    if script_has "(^|[ ;&|(])ln( +-[^ ]+)* +[^ .]+ +$directory$end"; then return; fi
+    script_has "mkdir( +[^ ;&|]+)* +$directory/?( |$end)" && script_has "(\[|test|!) +-[defs] +$tested|cp -n"
 }
 
 # remove_stock_files DIRECTORY ORIGINALS: keeps the user's files and mounts. Prints the files that it removes.
@@ -100,7 +108,7 @@ remove_stock_files() {
     done
     # The directory stays for a script that relies on a Dockerfile or on the working directory to create it.
     case $PWD/ in "$1"/*) return ;; esac
-    if script_has 'mkdir |ln -|cp -[a-z]*[rRa]|-d '; then rmdir "$1"; fi
+    if script_has '(mkdir +|ln +-[^;&|]* |cp +-[a-z]*[rRa][^;&|]* |(\[|test|!) +-d +)(/opt/kafka/config(/kraft)?/?|[$]\{?[[:alnum:]_]+\}?)([ ;&|)]|$)'; then rmdir "$1"; fi
 } 2>/dev/null
 
 # hide_stock_files_from_older_script COMMAND...: such a script may write its own file only if there is none.

@@ -85,7 +85,7 @@ fn the_script_of_an_older_node_finds_no_stock_files() {
         (ROOT, "[ -f $d/server.properties ] || { mkdir $d; cp /own/* $d; }"),
         (ROOT, "ln -sfn /own $d"),
         (ROOT, "[ -d $d ] || cp -r /own $d"),
-        (ROOT, "cat /own/server.properties >>$d/server.properties"),
+        (ROOT, "mkdir /tmp/logs; cat /own/server.properties >>$d/server.properties"),
         ("1001:0", "[ -f $d/server.properties ] || cp /own/* $d"),
     ] {
         let container = container_with_data(&[".image-rules"]);
@@ -112,6 +112,19 @@ fn only_a_script_that_creates_their_directory_finds_no_stock_files_on_a_newer_no
 
 #[test]
 #[ignore = "needs root"]
+fn scripts_for_kafkas_images_keep_the_stock_files() {
+    for setup in [
+        "mkdir -p /opt/kafka/config; [ -f $HOME/meta.properties ] || echo format",
+        "ln -sf /tmp/client.properties /opt/kafka/config",
+        "ln -s /opt/kafka/config /settings",
+    ] {
+        let script = format!("{setup}; cat {FILE}");
+        assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", "sh", "-ec", &script]), &["node.id=1"]);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
 fn the_entrypoint_removes_no_file_of_the_user() {
     let mut container = container_with_data(&[]);
     container.write(FILE, "own=true\n");
@@ -126,9 +139,14 @@ fn the_entrypoint_removes_no_file_of_the_user() {
 #[test]
 #[ignore = "needs root"]
 fn an_older_node_does_not_start_from_a_stock_file_if_its_script_bypasses_the_entrypoint() {
-    for start in ["raftsman server", "kafka-server-start.sh"] {
+    for (edit, start) in [
+        ("sed -i s/=168/=1/", "raftsman server"),
+        ("sed -i s/=168/=1/", "kafka-server-start.sh"),
+        ("echo num.partitions=3 >>", "kafka-server-start.sh"),
+        ("sed -i '2a zookeeper.connect=zookeeper:2181'", "kafka-server-start.sh"),
+    ] {
         let container = container_with_data(&[".image-rules"]).with_program(raftsman_binary());
-        let script = format!("sed -i s/=168/=1/ {FILE}; timeout 60 {start} {FILE}");
+        let script = format!("{edit} {FILE}; timeout 60 {start} {FILE}");
         assert_rejected(container.run(ROOT, &[], &["sh", "-ec", &script]), "was created with other settings");
     }
 }

@@ -35,8 +35,8 @@ impl<'a> StockFile<'a> {
         }
         let Some(directory) = self.directories.iter().find(|directory| has_joined(directory)) else { return Ok(()) };
         Err(Failure::Message(format!(
-            "{} is the image's stock file, but the node in {} was created with other settings. If a script writes that \
-             file only when it is missing, make it always write the file. To use the stock settings, create the empty file {}",
+            "{} comes from the image's stock file, but the node in {} was created with other settings. If a script writes \
+             its file only when it is missing, make it always write the file. To use these settings, create the empty file {}",
             self.path.display(),
             directory.display(),
             directory.join(MARKER).display()
