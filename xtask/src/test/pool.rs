@@ -22,9 +22,15 @@ use crate::root::target;
 
 /// How many tests run at a time per core. Tests with clusters wait about half of the time.
 const TESTS_PER_CORE: usize = 2;
-/// The nodes of these tests miss their heartbeats beside other tests. They are emulated, or run in Docker's cgroup,
-/// which the scheduler may give only as much CPU time as one thread of another test.
-const RUN_ALONE: [&str; 2] = ["tests/platforms::the_demo_loses_nothing_on_arm64_linux", "tests/docker::compose_"];
+/// The nodes of these tests exceed their own timeouts beside other tests.
+const RUN_ALONE: [&str; 3] = [
+    // The nodes are emulated.
+    "tests/platforms::the_demo_loses_nothing_on_arm64_linux",
+    // The scheduler may give Docker's cgroup only as much CPU time as one thread of another test.
+    "tests/docker::compose_",
+    // Without optimization, parsing such a schema takes a large part of the registry's 10 s.
+    "tests/cluster::proxy::memory::the_largest_schemas_fit",
+];
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A test that has ended.
