@@ -18,7 +18,8 @@ pub enum RemoteLogUse {
 /// that lists its objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RemoteLog {
-    /// The version of this summary. It starts at 1 and increases with each [`RemoteLogChange::Replace`].
+    /// The version of this summary. It increases with each [`RemoteLogChange::Replace`], also from a removed remote log
+    /// to the partition's next one, so that a delayed request never matches a later version.
     pub version: u64,
     pub usage: RemoteLogUse,
     /// Records below this offset are deleted. `start` is above `end` if records were deleted before their upload.
@@ -60,6 +61,7 @@ pub struct RemoteLogRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RemoteLogChange {
     /// Sets or removes the remote log, if its version is still `based_on`. A missing remote log has version 0.
+    /// A new remote log gets a version above both the metadata version and `log.version`.
     Replace { based_on: u64, log: Option<RemoteLog> },
     /// Advances the start offset of a tiered log. The remote log's version does not change, so an in-flight `Replace`
     /// still applies.
@@ -69,7 +71,7 @@ pub enum RemoteLogChange {
 impl RemoteLogChange {
     /// Applies this change to `current`. Returns `None` if the change does not apply, and `Some(None)` if the partition
     /// has no remote log afterwards. The start offset never decreases while a log stays tiered.
-    pub fn applied_to(&self, current: Option<&RemoteLog>) -> Option<Option<RemoteLog>> {
+    pub fn applied_to(&self, current: Option<&RemoteLog>, metadata_version: u64) -> Option<Option<RemoteLog>> {
         let tiered = current.filter(|current| current.usage == RemoteLogUse::Tiered);
         match self {
             RemoteLogChange::AdvanceStart(start) => {
@@ -78,7 +80,9 @@ impl RemoteLogChange {
             RemoteLogChange::Replace { based_on, .. } if *based_on != current.map_or(0, |log| log.version) => None,
             RemoteLogChange::Replace { based_on, log } => {
                 let Some(mut log) = log.clone() else { return Some(None) };
-                log.version = based_on + 1;
+                // Each change takes a metadata entry, so only a restored log's version can exceed the metadata version.
+                let previous = if current.is_some() { *based_on } else { metadata_version.max(log.version) };
+                log.version = previous.saturating_add(1);
                 if let Some(tiered) = tiered
                     && log.usage == RemoteLogUse::Tiered
                 {

@@ -99,7 +99,10 @@ impl Controller {
 
     fn decide_remote_log(&self, request: &RemoteLogRequest) -> ErrorCode {
         let mut error = ErrorCode::None;
-        self.change(|image| match request.change.applied_to(image.remote_logs.get(&request.at).map(|log| &**log)) {
+        let decide = |image: &MetadataImage| {
+            request.change.applied_to(image.remote_logs.get(&request.at).map(|log| &**log), image.version)
+        };
+        self.change(|image| match decide(image) {
             _ if image.partition(request.at).is_none_or(|state| state.leader_epoch != request.leader_epoch) => {
                 error = ErrorCode::FencedLeaderEpoch;
             }

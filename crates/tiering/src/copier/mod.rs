@@ -56,6 +56,8 @@ pub struct Copier {
     is_corrupt: bool,
     /// Whether the object prefix has been searched for a manifest that is newer than the metadata.
     has_searched: bool,
+    /// The last version of the remote log that this copier has removed, or 0.
+    removed_version: u64,
 }
 
 /// The cached parts of a manifest from which a round decides whether it has to load the manifest.
@@ -104,6 +106,7 @@ impl Copier {
             first_read: None,
             is_corrupt: false,
             has_searched: false,
+            removed_version: 0,
         }
     }
 
@@ -157,7 +160,7 @@ impl<L: Leader> Round<'_, L> {
             (Tiered, Backup) => return self.change_usage(Backup).await,
             (Tiered, _) if self.expire_without_bucket().await? => return Ok(Progress::More),
             _ if self.recover().await? => return Ok(Progress::More),
-            _ if self.local.remote.is_none() => return self.create(usage).await,
+            _ if self.local.remote.is_none() => return self.create(usage, self.local.start).await,
             _ => {}
         }
         let changed = match (self.log.usage, usage) {
@@ -187,10 +190,11 @@ impl<L: Leader> Round<'_, L> {
     }
 
     /// Commits an empty remote log. The metadata records an object prefix before the prefix has objects, so that the
-    /// objects are deleted with the topic.
-    async fn create(&mut self, usage: RemoteLogUse) -> Result<Progress, CopyError> {
-        let mut log = empty_log(usage, self.local.start);
-        if self.local.start < self.local.end {
+    /// objects are deleted with the topic. A delayed duplicate of this request applies again once the remote log has
+    /// been removed, which is harmless only because it names no manifest.
+    async fn create(&mut self, usage: RemoteLogUse, start: Offset) -> Result<Progress, CopyError> {
+        let mut log = RemoteLog { version: self.copier.removed_version, ..empty_log(usage, start) };
+        if start < self.local.end {
             log.max_timestamp = INCOMPLETE;
         }
         self.commit(log).await?;
@@ -233,6 +237,7 @@ impl<L: Leader> Round<'_, L> {
                 self.manifest = None;
             }
             self.delete_orphans().await?;
+            self.copier.removed_version = self.log.version;
             self.leader.commit(RemoteLogChange::Replace { based_on: self.log.version, log: None }).await?;
         }
         Ok(Progress::Done)

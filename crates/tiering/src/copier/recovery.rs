@@ -29,6 +29,9 @@ impl<L: Leader> Round<'_, L> {
         for (end, name) in names.into_iter().rev() {
             match self.recoverable_log(name, end, &objects).await {
                 Ok(Some(log)) if self.local.policy.is_tiered => {
+                    if self.local.remote.is_none() {
+                        self.create(RemoteLogUse::Tiered, 0).await?;
+                    }
                     self.commit(log).await?;
                     (self.copier.is_corrupt, self.copier.has_searched) = (false, true);
                     return Ok(true);

@@ -214,8 +214,12 @@ impl Leader for ListLeader {
 
     async fn commit(&self, change: RemoteLogChange) -> Result<Option<RemoteLog>, CopyError> {
         let mut state = self.state.lock();
+        if let RemoteLogChange::Replace { based_on: 0, log: Some(log) } = &change {
+            assert_eq!(log.manifest, None, "a delayed duplicate of a creation could commit a deleted manifest");
+        }
+        state.remote =
+            change.applied_to(state.remote.as_ref(), state.metadata_version).expect("nobody else changes it");
         state.metadata_version += 1;
-        state.remote = change.applied_to(state.remote.as_ref()).expect("nobody else changes it");
         Ok(state.remote.clone())
     }
 

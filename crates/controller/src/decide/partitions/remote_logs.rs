@@ -56,7 +56,7 @@ fn alter_one(
         Ordering::Equal => {}
     }
     let before = image.remote_logs.get(&wanted.at).map(|log| &**log);
-    let after = wanted.change.applied_to(before).ok_or(ErrorCode::InvalidUpdateVersion)?;
+    let after = wanted.change.applied_to(before, image.version).ok_or(ErrorCode::InvalidUpdateVersion)?;
     if after.as_ref().is_some_and(|log| !log.is_valid()) {
         return Err(ErrorCode::InvalidRequest);
     }
@@ -73,36 +73,71 @@ fn alter_one(
 
 #[cfg(test)]
 mod tests {
-    use raftsman_metadata::{PartitionImage, RemoteLogChange};
+    use raftsman_metadata::{MetadataEntry, PartitionImage, RemoteLogChange};
     use raftsman_types::{DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
 
     use super::*;
 
-    #[test]
-    fn a_tiered_log_is_given_up_only_when_its_topic_is_no_longer_tiered() {
-        let (leader, topic_id) = (BrokerId(1), TopicId::default());
-        let at = TopicIdPartition { topic_id, partition: 0 };
-        let (replicas, directories) = (vec![leader], vec![DirectoryId::ZERO]);
-        let state =
-            PartitionImage { isr: replicas.clone(), replicas, directories, leader: Some(leader), ..Default::default() };
-        let log = RemoteLog { version: 1, usage: RemoteLogUse::Tiered, ..RemoteLog::default() };
-        let set = |value: &str| MetadataRecord::SetConfig {
+    const LEADER: BrokerId = BrokerId(1);
+
+    fn at() -> TopicIdPartition {
+        TopicIdPartition { topic_id: TopicId::default(), partition: 0 }
+    }
+
+    fn set_tiering(value: &str) -> MetadataRecord {
+        MetadataRecord::SetConfig {
             resource: ConfigResource::topic("t"),
             key: REMOTE_STORAGE_ENABLE.name().into(),
             value: Some(value.into()),
-        };
+        }
+    }
+
+    fn image_with_tiered_topic() -> MetadataImage {
+        let topic_id = at().topic_id;
+        let (replicas, directories) = (vec![LEADER], vec![DirectoryId::ZERO]);
+        let state =
+            PartitionImage { isr: replicas.clone(), replicas, directories, leader: Some(LEADER), ..Default::default() };
         let records = [
             MetadataRecord::SetFeatureLevel { name: features::RAFTSMAN_METADATA_VERSION.into(), level: 2 },
             MetadataRecord::CreateTopic { name: "t".into(), topic_id },
             MetadataRecord::CreatePartition { topic_id, partition: 0, state: state.into() },
-            MetadataRecord::SetRemoteLog { at, log: Some(log.into()) },
-            set("true"),
+            set_tiering("true"),
         ];
-        let mut image = MetadataImage::from_snapshot(1, records);
-        let change = RemoteLogChange::Replace { based_on: 1, log: None };
-        let request = RemoteLogRequest { at, leader_epoch: LeaderEpoch::default(), change };
-        assert_eq!(alter_one(&image, leader, &request), Err(ErrorCode::InvalidRequest));
-        image.replay_record(&set("false"));
-        assert_eq!(alter_one(&image, leader, &request), Ok(Some(MetadataRecord::SetRemoteLog { at, log: None })));
+        MetadataImage::from_snapshot(1, records)
+    }
+
+    fn tiered(manifest: Option<&str>) -> Option<RemoteLog> {
+        Some(RemoteLog { usage: RemoteLogUse::Tiered, manifest: manifest.map(Arc::from), ..RemoteLog::default() })
+    }
+
+    /// Applies the decision on a `Replace` request to `image`, and returns the remote log's new version.
+    fn replace(image: &mut MetadataImage, based_on: u64, log: Option<RemoteLog>) -> Result<u64, ErrorCode> {
+        let change = RemoteLogChange::Replace { based_on, log };
+        let request = RemoteLogRequest { at: at(), leader_epoch: LeaderEpoch::default(), change };
+        let records = alter_one(image, LEADER, &request)?.into_iter().collect();
+        image.replay(&MetadataEntry { base_version: image.version, records });
+        Ok(image.remote_logs.get(&at()).map_or(0, |log| log.version))
+    }
+
+    #[test]
+    fn a_tiered_log_is_given_up_only_when_its_topic_is_no_longer_tiered() {
+        let mut image = image_with_tiered_topic();
+        let version = replace(&mut image, 0, tiered(None)).unwrap();
+        assert_eq!(replace(&mut image, version, None), Err(ErrorCode::InvalidRequest));
+        image.replay_record(&set_tiering("false"));
+        assert_eq!(replace(&mut image, version, None), Ok(0));
+    }
+
+    #[test]
+    fn a_delayed_request_for_a_removed_remote_log_does_not_change_the_next_one() {
+        let mut image = image_with_tiered_topic();
+        let first = replace(&mut image, 0, tiered(None)).unwrap();
+        let last = replace(&mut image, first, tiered(Some("deleted"))).unwrap();
+        image.replay_record(&set_tiering("false"));
+        assert_eq!(replace(&mut image, last, None), Ok(0));
+        image.replay_record(&set_tiering("true"));
+
+        assert!(replace(&mut image, 0, tiered(None)).unwrap() > last);
+        assert_eq!(replace(&mut image, first, tiered(Some("deleted"))), Err(ErrorCode::InvalidUpdateVersion));
     }
 }

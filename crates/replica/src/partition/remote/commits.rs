@@ -30,17 +30,30 @@ pub(crate) struct CommitQueue {
 /// The remote log changes that are sent to the controller in one request.
 pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
 
+/// Whether a queued request takes precedence over an `incoming` one with the same key. The higher leader epoch wins,
+/// and then the higher start offset. Of two `Replace` requests, the later one wins, which is never a retry. Their
+/// versions cannot order them, because a new remote log is based on version 0.
+fn takes_precedence(queued: &RemoteLogRequest, incoming: &RemoteLogRequest, is_retry: bool) -> bool {
+    match (&queued.change, &incoming.change) {
+        _ if queued.leader_epoch != incoming.leader_epoch => queued.leader_epoch > incoming.leader_epoch,
+        (RemoteLogChange::AdvanceStart(queued), RemoteLogChange::AdvanceStart(incoming)) => queued > incoming,
+        _ => is_retry,
+    }
+}
+
 impl CommitQueue {
-    /// Queues a request. Of two requests with the same key, the queue keeps the one with the higher leader epoch. If
-    /// the epochs are equal, it keeps the one with the higher start offset or `based_on` version.
     fn push(&self, partition: &Arc<Partition>, request: RemoteLogRequest) {
-        let rank = |request: &RemoteLogRequest| match request.change {
-            RemoteLogChange::AdvanceStart(start) => (request.leader_epoch, start.unsigned_abs()),
-            RemoteLogChange::Replace { based_on, .. } => (request.leader_epoch, based_on),
-        };
+        self.enqueue(partition, request, false);
+    }
+
+    fn retry(&self, partition: &Arc<Partition>, request: RemoteLogRequest) {
+        self.enqueue(partition, request, true);
+    }
+
+    fn enqueue(&self, partition: &Arc<Partition>, request: RemoteLogRequest, is_retry: bool) {
         let key = (request.at, matches!(request.change, RemoteLogChange::AdvanceStart(_)));
         let mut waiting = self.waiting.lock();
-        let other = waiting.remove(&key).filter(|(_, other)| rank(other) > rank(&request));
+        let other = waiting.remove(&key).filter(|(_, other)| takes_precedence(other, &request, is_retry));
         waiting.insert(key, other.unwrap_or((Arc::downgrade(partition), request)));
         self.wake.notify_one();
     }
@@ -77,7 +90,7 @@ impl CommitBatch {
             if let Some(why) = why {
                 partition.incident(Incident::RemoteChangeUnconfirmed(why));
             }
-            remote.commits.push(&partition, request);
+            remote.commits.retry(&partition, request);
         }
         is_any_taken
     }
@@ -140,5 +153,36 @@ impl Partition {
     fn start_request(&self, deleted: RecordsDeleted) -> RemoteLogRequest {
         let change = RemoteLogChange::AdvanceStart(deleted.before);
         RemoteLogRequest { at: self.at, leader_epoch: deleted.leader_epoch, change }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::TopicId;
+
+    use super::*;
+
+    fn request(epoch: i32, change: RemoteLogChange) -> RemoteLogRequest {
+        let at = TopicIdPartition { topic_id: TopicId::default(), partition: 0 };
+        RemoteLogRequest { at, leader_epoch: LeaderEpoch(epoch), change }
+    }
+
+    #[test]
+    fn the_retry_of_a_removal_does_not_displace_the_next_remote_log() {
+        let removal = request(3, RemoteLogChange::Replace { based_on: 9, log: None });
+        let creation = request(3, RemoteLogChange::Replace { based_on: 0, log: Some(RemoteLog::default()) });
+        assert!(takes_precedence(&creation, &removal, true));
+        assert!(!takes_precedence(&removal, &creation, false));
+    }
+
+    #[test]
+    fn the_higher_epoch_and_then_the_higher_start_take_precedence() {
+        let start = |epoch, offset| request(epoch, RemoteLogChange::AdvanceStart(offset));
+        for is_retry in [false, true] {
+            for (higher, lower) in [(start(4, 1), start(3, 9)), (start(3, 9), start(3, 1))] {
+                assert!(takes_precedence(&higher, &lower, is_retry));
+                assert!(!takes_precedence(&lower, &higher, is_retry));
+            }
+        }
     }
 }

@@ -147,9 +147,10 @@ impl RemoteLogs {
             let is_stale = writer.zip(before.partition(*at)).is_some_and(|(epoch, state)| epoch < state.leader_epoch);
             let goes_back = old.is_some_and(|old| {
                 let stays_tiered = old.usage == RemoteLogUse::Tiered && log.usage == RemoteLogUse::Tiered;
-                log.version < old.version || stays_tiered && (log.start < old.start || log.end < old.end)
+                stays_tiered && (log.start < old.start || log.end < old.end)
             });
-            if is_stale || goes_back {
+            let repeats_version = self.logs.get(at).is_some_and(|last| log.version < last.version);
+            if is_stale || goes_back || repeats_version {
                 return Err(Violation::new(FENCED, format!("{at}: {old:?} to {log:?} in {:?}", before.partition(*at))));
             }
             self.logs.insert(*at, Arc::clone(log));
