@@ -50,11 +50,16 @@ impl World {
         if files.changed.iter().any(|path| path.ends_with("log-start-offset-checkpoint")) {
             self.observer.lost_log_starts(id);
         }
+        self.expect_repair(id, at);
+        self.observer.count_feature(at, Feature::Corruption);
+    }
+
+    /// Lets a replica have unreadable offsets, and requires that its broker repairs them.
+    pub(super) fn expect_repair(&mut self, id: i32, at: TopicIdPartition) {
         if self.observer.corrupt.is_empty() {
             self.scrub_later();
         }
         self.observer.corrupt.insert((id, at));
-        self.observer.count_feature(at, Feature::Corruption);
     }
 
     /// Returns a replica whose records an intact replica has too, and its directory.

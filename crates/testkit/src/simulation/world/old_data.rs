@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::Generations;
-use raftsman_types::BrokerId;
+use raftsman_replica::sim::SteppedReplicas;
+use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::World;
 use super::node::has_recovered;
@@ -60,6 +61,7 @@ impl World {
         let is_silent = self.is_undisturbed() && self.env.one_in(2);
         let Some(node) = self.nodes.get_mut(&id) else { return };
         let disk = node.log_disk.clone();
+        let partitions = node.process.as_ref().map(|process| partitions_by_directory(process.broker.replicas()));
         let may_cut = is_silent || node.process.take().is_some_and(|process| process.broker.stop());
         self.kill(id);
         disk.disarm();
@@ -67,6 +69,13 @@ impl World {
         if let Some((path, length)) = self.env.choose(&segments).filter(|_| may_cut) {
             let kept = length.saturating_sub(self.env.between(1, 2000));
             truncate(&disk, path, kept).expect("an intact disk can be written");
+            // If an empty segment follows, the log keeps its end offset and has a gap instead.
+            let directory = path.parent().expect("a segment is in a directory");
+            let files = disk.list(directory).expect("an intact disk can be listed");
+            let has_gap = files.iter().any(|file| file.name.ends_with(".log") && directory.join(&file.name) > *path);
+            if let Some(at) = partitions.as_ref().and_then(|partitions| partitions.get(directory)).filter(|_| has_gap) {
+                self.expect_repair(id, *at);
+            }
         }
         self.restart_on(id, disk, if is_silent { Rollback::Silent } else { Rollback::Detectable });
     }
@@ -123,6 +132,11 @@ impl World {
             && !self.scenario.reshapes
             && self.nodes.iter().all(|(id, node)| has_recovered(Some(node), BrokerId(*id), &image))
     }
+}
+
+fn partitions_by_directory(replicas: &SteppedReplicas) -> BTreeMap<PathBuf, TopicIdPartition> {
+    let partitions = replicas.manager().partitions().into_iter();
+    partitions.filter_map(|at| replicas.with_log(at, |log| (log.directory().to_owned(), at))).collect()
 }
 
 fn copy_tree(from: &MemoryFs, to: &MemoryFs, directory: &Path) -> io::Result<()> {
