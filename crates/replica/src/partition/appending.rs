@@ -31,6 +31,9 @@ impl Partition {
         let state = self.state.lock();
         self.check_not_mirrored(&self.settings.read())?;
         let leadership = self.writable_epoch(&state, acks)?;
+        if self.awaits_producer_state(&state) && BatchHeader::parse(&records).is_ok_and(|it| it.has_producer_id()) {
+            return Err(AppendError::NotLeaderOrFollower);
+        }
         check_origin(&state.log, leadership.0, origin, &records)?;
         self.write(state, acks, leadership, now, |log, epoch| {
             log.allow_sequence_restart(&records, epoch, || self.core.image().is_undeleted(self.at))?;
@@ -52,7 +55,7 @@ impl Partition {
         let now = self.core.wall_time();
         let state = self.state.lock();
         let leadership = self.writable_epoch(&state, Acks::All)?;
-        if known.is_some_and(|known| known != leadership.0) {
+        if known.is_some_and(|known| known != leadership.0) || self.awaits_producer_state(&state) {
             return Err(AppendError::NotLeaderOrFollower);
         }
         if let Some(skipped) = self.skip_marker_in_mirror(&state, marker, leadership.0)? {

@@ -77,7 +77,8 @@ impl Partition {
         let now = self.core.now();
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
-        state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0 });
+        let began_incomplete = state.log.incomplete_segments().next().is_some();
+        state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, began_incomplete });
         self.apply_leader_effects(state, effects);
         self.on_log_start_moved(state);
         self.follow_remote_start(state);

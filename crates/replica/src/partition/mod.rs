@@ -150,6 +150,8 @@ struct LeaderRole {
     subscribers: Vec<(SubscriptionKey, Arc<SendStream>)>,
     /// The latest log start offset that was sent to the followers, or is queued to be sent.
     sent_log_start: Offset,
+    /// Whether the log had corrupt or missing batches when this leadership began.
+    began_incomplete: bool,
 }
 
 struct FollowerRole {

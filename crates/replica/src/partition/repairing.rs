@@ -62,6 +62,17 @@ impl Partition {
         self.state.lock().log.incomplete_segments().next().is_some()
     }
 
+    /// Whether producers with an ID have to wait for a repair or another leader. The producer state of a log that was
+    /// opened with missing batches may lack them, so the log could store a retry twice or reject the next batch. They do
+    /// not wait if no other replica is in sync, or if only an operator can end the repair.
+    pub(super) fn awaits_producer_state(&self, state: &ReplicaState) -> bool {
+        let Role::Leader(leader) = &state.role else { return false };
+        let is_repairable = |base_offset| !self.core.findings.is_unrecoverable((self.at, base_offset));
+        leader.began_incomplete
+            && leader.machine.isr().committed().len() > 1
+            && state.log.incomplete_segments().any(is_repairable)
+    }
+
     /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].
     pub fn begin_repair(self: &Arc<Self>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
         let mut state = self.state.lock();

@@ -29,7 +29,7 @@ use crate::{
 
 /// The partition that most tests use.
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
-const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A minimal controller. It applies one change at a time, and publishes each change to all brokers immediately.
 #[derive(Default)]

@@ -1,10 +1,12 @@
+use std::fs;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
+use raftsman_metadata::{ConfigResource, MetadataRecord};
 
-use super::cluster::{AT, Cluster, await_condition, idempotent_batch};
-use crate::{Acks, AppendError, AppendOrigin, ReplicaConfig};
+use super::cluster::{AT, Cluster, WAIT_TIMEOUT, await_condition, idempotent_batch};
+use crate::{Acks, AppendError, AppendOrigin, Appended, ReplicaConfig};
 
 /// Tests `producer.id.expiration.ms`.
 #[test]
@@ -45,4 +47,53 @@ fn an_idle_log_gives_up_its_oldest_producers_when_the_budget_shrinks() {
     assert!(BUDGET.may_miss_retries());
     assert!(append(60, 0).duplicate);
     assert!(!append(59, 0).duplicate);
+}
+
+fn append_large(cluster: &Cluster, leader: i32, sequence: i32) -> Result<Appended, AppendError> {
+    let batch = idempotent_batch(9, sequence, &"x".repeat(200));
+    cluster.manager(leader).append(AT, batch, Acks::All, AppendOrigin::Client)
+}
+
+/// Stops two brokers, and restarts broker 2 without any trace of producer 9's last two batches (sequences 2 and 3).
+fn restarted_with_missing_batches() -> Cluster {
+    let mut cluster = Cluster::start(2, 1);
+    let (key, value) = ("internal.segment.bytes".into(), Some("1100".into()));
+    let setting = MetadataRecord::SetConfig { resource: ConfigResource::topic("orders"), key, value };
+    cluster.controller.change(|image| image.replay_record(&setting));
+    for sequence in 0..4 {
+        cluster.committed(1, append_large(&cluster, 1, sequence).unwrap(), WAIT_TIMEOUT).unwrap();
+    }
+    cluster.produce(1, Acks::All, &[&"x".repeat(200)]).unwrap();
+    [2, 1].into_iter().for_each(|broker| cluster.stop(broker));
+    let directory = cluster.path(2).join("orders-0");
+    let segment = fs::File::options().write(true).open(directory.join(format!("{:020}.log", 0))).unwrap();
+    segment.set_len(segment.metadata().unwrap().len() / 2 + 10).unwrap();
+    for offset in [4, 5] {
+        fs::remove_file(directory.join(format!("{offset:020}.snapshot"))).unwrap();
+    }
+    cluster.boot(2);
+    cluster
+}
+
+#[test]
+fn a_leader_with_missing_batches_stores_no_retry_twice() {
+    let mut cluster = restarted_with_missing_batches();
+    cluster.controller.elect(2, &[1, 2]);
+    cluster.produce(2, Acks::Leader, &["without a producer id"]).unwrap();
+    for sequence in [2, 4] {
+        assert_eq!(append_large(&cluster, 2, sequence), Err(AppendError::NotLeaderOrFollower));
+    }
+    cluster.boot(1);
+    await_condition("the segment is repaired", || cluster.manager(2).repair_status().repaired == 1);
+    cluster.controller.elect(2, &[2]);
+    assert!(append_large(&cluster, 2, 2).unwrap().duplicate);
+    assert!(!append_large(&cluster, 2, 4).unwrap().duplicate);
+}
+
+#[test]
+fn the_only_replica_in_sync_accepts_producers_despite_missing_batches() {
+    let cluster = restarted_with_missing_batches();
+    cluster.controller.elect(2, &[2]);
+    let appended = cluster.manager(2).append(AT, idempotent_batch(10, 0, "new"), Acks::All, AppendOrigin::Client);
+    assert_eq!(appended.map(|appended| appended.base_offset), Ok(5));
 }
