@@ -316,7 +316,11 @@ impl World {
 
     pub(super) fn move_clocks(&mut self, id: i32, wall_offset_ms: i64, leap: Duration) {
         if let Some(node) = self.nodes.get(&id) {
+            let shown = node.clock.wall();
             node.clock.set_wall(wall_offset_ms);
+            if node.clock.wall() < shown {
+                self.observer.remote_logs.clock_went_back(shown);
+            }
             node.clock.leap(leap);
         }
     }

@@ -117,6 +117,16 @@ impl RemoteLogs {
         Err(Violation::new(OBJECTS_STAY, format!("{key} is deleted, but {what}")))
     }
 
+    /// Notes that a clock has gone back from `shown`. Its broker may have already decided to delete what was due then.
+    pub fn clock_went_back(&mut self, shown: WallTime) {
+        let cutoff = shown.0 - self.delete_delay.as_millis() as i64;
+        for object in self.objects.values_mut() {
+            if matches!(object.usage, ObjectUse::Retired(since) if since.0 <= cutoff) {
+                object.usage = ObjectUse::Uploaded;
+            }
+        }
+    }
+
     /// Notes that a broker has got these keys in a listing. If it leads, it knows of them now.
     pub fn listed(&mut self, node: i32, keys: &[String], image: &MetadataImage) {
         let leads =
