@@ -61,7 +61,7 @@ pub struct RemoteLogRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RemoteLogChange {
     /// Sets or removes the remote log, if its version is still `based_on`. A missing remote log has version 0.
-    /// A new remote log gets a version above both the metadata version and `log.version`.
+    /// A new remote log gets a version above the metadata version.
     Replace { based_on: u64, log: Option<RemoteLog> },
     /// Advances the start offset of a tiered log. The remote log's version does not change, so an in-flight `Replace`
     /// still applies.
@@ -80,8 +80,8 @@ impl RemoteLogChange {
             RemoteLogChange::Replace { based_on, .. } if *based_on != current.map_or(0, |log| log.version) => None,
             RemoteLogChange::Replace { based_on, log } => {
                 let Some(mut log) = log.clone() else { return Some(None) };
-                // Each change takes a metadata entry, so only a restored log's version can exceed the metadata version.
-                let previous = if current.is_some() { *based_on } else { metadata_version.max(log.version) };
+                // Each change takes a metadata entry, so no earlier version exceeds the metadata version.
+                let previous = if current.is_some() { *based_on } else { metadata_version };
                 log.version = previous.saturating_add(1);
                 if let Some(tiered) = tiered
                     && log.usage == RemoteLogUse::Tiered

@@ -56,8 +56,6 @@ pub struct Copier {
     is_corrupt: bool,
     /// Whether the object prefix has been searched for a manifest that is newer than the metadata.
     has_searched: bool,
-    /// The last version of the remote log that this copier has removed, or 0.
-    removed_version: u64,
 }
 
 /// The cached parts of a manifest from which a round decides whether it has to load the manifest.
@@ -106,7 +104,6 @@ impl Copier {
             first_read: None,
             is_corrupt: false,
             has_searched: false,
-            removed_version: 0,
         }
     }
 
@@ -193,7 +190,7 @@ impl<L: Leader> Round<'_, L> {
     /// objects are deleted with the topic. A delayed duplicate of this request applies again once the remote log has
     /// been removed, which is harmless only because it names no manifest.
     async fn create(&mut self, usage: RemoteLogUse, start: Offset) -> Result<Progress, CopyError> {
-        let mut log = RemoteLog { version: self.copier.removed_version, ..empty_log(usage, start) };
+        let mut log = empty_log(usage, start);
         if start < self.local.end {
             log.max_timestamp = INCOMPLETE;
         }
@@ -237,7 +234,6 @@ impl<L: Leader> Round<'_, L> {
                 self.manifest = None;
             }
             self.delete_orphans().await?;
-            self.copier.removed_version = self.log.version;
             self.leader.commit(RemoteLogChange::Replace { based_on: self.log.version, log: None }).await?;
         }
         Ok(Progress::Done)

@@ -44,17 +44,6 @@ fn metadata_from_before_tiering_keeps_the_records_until_tiering_is_enabled_again
 }
 
 #[test]
-fn the_next_remote_log_repeats_no_version_of_a_restored_one() {
-    let (leader, mut copier, _) = tiered();
-    let restored = RemoteLog { version: 1000, ..leader.remote() };
-    leader.after(&mut copier, |state| (state.remote, state.is_untiered) = (Some(restored), true)).unwrap();
-    leader.after(&mut copier, |_| ()).unwrap();
-    assert_eq!(leader.state.lock().remote, None);
-    leader.after(&mut copier, |state| state.is_untiered = false).unwrap();
-    assert!(leader.remote().version > 1000);
-}
-
-#[test]
 fn a_piece_with_offsets_that_nothing_else_has_is_no_orphan() {
     // The pieces are below the local log, or beyond it.
     for local in [4, 2] {
