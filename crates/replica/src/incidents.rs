@@ -44,6 +44,7 @@ pub(crate) enum Incident {
     RemoteGap,
     RemoteReadFailed,
     CopyFailed,
+    ProducersWait,
     NoBucket,
     LeaderEpochBehindLog,
     LeaderEpochFarBehindLog,
@@ -118,6 +119,10 @@ impl Incident {
                 format!("consumers have to wait: cannot read from object storage for {partitions}")
             }
             Incident::CopyFailed => format!("cannot update object storage, trying again later, for {partitions}"),
+            Incident::ProducersWait => format!(
+                "idempotent producers and transactions wait briefly for a repair or another leader of {partitions}: \
+                 their last batches may be in a corrupt segment"
+            ),
             Incident::NoBucket => format!(
                 "this broker has no object storage, so it neither reads nor expires the older records of \
                  {partitions}: set remote.log.storage.system.enable and remote.storage.url on every broker"

@@ -23,6 +23,12 @@ impl Log {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
     }
 
+    /// Returns the incomplete segments whose missing batches may also be missing from the producer state. Until they
+    /// are repaired, the log may accept a duplicate of such a batch, or reject the producer's next batch.
+    pub fn segments_without_producer_state(&self) -> impl Iterator<Item = Offset> {
+        self.segments.iter().filter(|segment| segment.lacks_producer_state).map(|segment| segment.base_offset)
+    }
+
     /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
         let corrupt = self.segments.iter().filter(|segment| segment.is_incomplete || segment.is_marked_corrupt);

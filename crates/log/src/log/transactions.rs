@@ -147,6 +147,11 @@ impl Log {
         self.on_high_watermark_updated(high_watermark);
         snapshot.map_or(Ok(()), |snapshot| self.load_producers(snapshot))?;
         self.replay_producers(from, &times)?;
+        // A later snapshot proves nothing, because it may have been written while the batches were missing.
+        for i in 0..self.segments.len() {
+            self.segments[i].lacks_producer_state =
+                self.segments[i].is_incomplete && read_snapshot(&self.storage, self.end_of_segment(i))?.is_none();
+        }
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
         // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.

@@ -68,6 +68,8 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
+    /// Whether the segment is incomplete and no producer snapshot at its end covers the missing batches.
+    pub(crate) lacks_producer_state: bool,
     /// Whether the segment was marked as corrupt before the last restart.
     pub(crate) is_marked_corrupt: bool,
     bytes_since_index_entry: u64,
@@ -104,6 +106,7 @@ impl Segment {
             is_without_producers: false,
             is_before_gap: false,
             is_incomplete: false,
+            lacks_producer_state: false,
             is_marked_corrupt: false,
             bytes_since_index_entry: 0,
             max_timestamp: NO_TIMESTAMP,

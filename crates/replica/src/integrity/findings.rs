@@ -163,6 +163,14 @@ impl Findings {
         }
     }
 
+    /// Makes the next attempt at each of a partition's repairs due.
+    pub fn retry_now(&self, at: TopicIdPartition) {
+        for (_, finding) in self.open.lock().range_mut((at, Offset::MIN)..=(at, Offset::MAX)) {
+            finding.retry_at = MonotonicTime::default();
+        }
+        self.wake.notify_one();
+    }
+
     pub fn failed_attempts(&self, key: SegmentKey) -> u32 {
         self.open.lock().get(&key).map_or(0, |finding| finding.failed_attempts)
     }
@@ -276,6 +284,18 @@ mod tests {
         findings.reset_attempts(key);
         assert_eq!([0, 1].map(next_pause), [MIN_RETRY_BACKOFF, 2 * MIN_RETRY_BACKOFF]);
         assert_eq!(findings.failed_attempts(key), 2);
+    }
+
+    #[test]
+    fn only_the_given_partition_is_retried_now() {
+        let (findings, now) = (Findings::default(), MonotonicTime::default());
+        let keys = [0, 1].map(|partition| (TopicIdPartition { topic_id: TopicId::ZERO, partition }, 0));
+        for key in keys {
+            findings.report(key, &Arc::from("orders"), "a wrong checksum");
+            findings.postpone(key, Obstacle::Waiting(String::new()), now);
+        }
+        findings.retry_now(keys[1].0);
+        assert_eq!(findings.next_due(), Some((now, keys[1])));
     }
 
     #[test]

@@ -77,8 +77,9 @@ impl Partition {
         let now = self.core.now();
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
-        let began_incomplete = state.log.incomplete_segments().next().is_some();
-        state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, began_incomplete });
+        let producers_wait_until = self.begin_producer_wait(&state.log);
+        state.role =
+            Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, producers_wait_until });
         self.apply_leader_effects(state, effects);
         self.on_log_start_moved(state);
         self.follow_remote_start(state);

@@ -42,7 +42,7 @@ use parking_lot::{Mutex, RwLock};
 use raftsman_log::{FlushTicket, Log, LogError};
 use raftsman_replication::SubscriptionKey;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
-use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
+use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
 
 pub use self::appender::{Appender, ValidBatch};
 use self::availability::Availability;
@@ -150,8 +150,8 @@ struct LeaderRole {
     subscribers: Vec<(SubscriptionKey, Arc<SendStream>)>,
     /// The latest log start offset that was sent to the followers, or is queued to be sent.
     sent_log_start: Offset,
-    /// Whether the log had corrupt or missing batches when this leadership began.
-    began_incomplete: bool,
+    /// Set if the log lacked producer state when this leadership began.
+    producers_wait_until: Option<MonotonicTime>,
 }
 
 struct FollowerRole {

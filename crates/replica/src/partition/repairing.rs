@@ -2,13 +2,19 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, Log, LogError, ReadError, RepairedSegment, SegmentRepair};
-use raftsman_types::{LeaderEpoch, Offset};
+use raftsman_types::{LeaderEpoch, MonotonicTime, Offset};
 
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::incidents::Incident;
 use crate::{AppendError, FetchError};
+
+/// How long a new leader makes producers wait for a repair. A repair can be delayed indefinitely, and the wait must end
+/// well before the default `delivery.timeout.ms` and `transaction.timeout.ms`.
+const MAX_PRODUCER_WAIT: Duration = Duration::from_secs(30);
 
 impl Partition {
     /// Schedules a check of the segment with this offset, and its repair if it is corrupt. Does not lock the replica.
@@ -62,15 +68,26 @@ impl Partition {
         self.state.lock().log.incomplete_segments().next().is_some()
     }
 
-    /// Whether producers with an ID have to wait for a repair or another leader. The producer state of a log that was
-    /// opened with missing batches may lack them, so the log could store a retry twice or reject the next batch. They do
-    /// not wait if no other replica is in sync, or if only an operator can end the repair.
+    /// Prepares a leadership whose log may lack producer state, and returns until when producers wait at most.
+    pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<MonotonicTime> {
+        self.lacks_repairable_producer_state(log).then(|| {
+            self.incident(Incident::ProducersWait);
+            // The next repair attempt transfers the leadership to an intact replica.
+            self.core.findings.retry_now(self.at);
+            self.core.now() + MAX_PRODUCER_WAIT
+        })
+    }
+
+    /// Whether producers with an ID have to wait for a repair or another leader, because the log could store a retry
+    /// twice or reject the next batch.
     pub(super) fn awaits_producer_state(&self, state: &ReplicaState) -> bool {
         let Role::Leader(leader) = &state.role else { return false };
-        let is_repairable = |base_offset| !self.core.findings.is_unrecoverable((self.at, base_offset));
-        leader.began_incomplete
-            && leader.machine.isr().committed().len() > 1
-            && state.log.incomplete_segments().any(is_repairable)
+        leader.producers_wait_until.is_some_and(|until| self.core.now() < until)
+            && self.lacks_repairable_producer_state(&state.log)
+    }
+
+    fn lacks_repairable_producer_state(&self, log: &Log) -> bool {
+        log.segments_without_producer_state().any(|base| !self.core.findings.is_unrecoverable((self.at, base)))
     }
 
     /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].

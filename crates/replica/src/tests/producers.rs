@@ -1,11 +1,16 @@
 use std::fs;
+use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use raftsman_log::fs::FileSystem;
 use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
-use raftsman_metadata::{ConfigResource, MetadataRecord};
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord};
+use raftsman_types::Offset;
 
 use super::cluster::{AT, Cluster, WAIT_TIMEOUT, await_condition, idempotent_batch};
+use super::moving_directories::broker::Broker;
 use crate::{Acks, AppendError, AppendOrigin, Appended, ReplicaConfig};
 
 /// Tests `producer.id.expiration.ms`.
@@ -49,6 +54,11 @@ fn an_idle_log_gives_up_its_oldest_producers_when_the_budget_shrinks() {
     assert!(!append(59, 0).duplicate);
 }
 
+fn limit_segments_to_four_batches(image: &mut MetadataImage) {
+    let (key, value) = ("internal.segment.bytes".into(), Some("1100".into()));
+    image.replay_record(&MetadataRecord::SetConfig { resource: ConfigResource::topic("orders"), key, value });
+}
+
 fn append_large(cluster: &Cluster, leader: i32, sequence: i32) -> Result<Appended, AppendError> {
     let batch = idempotent_batch(9, sequence, &"x".repeat(200));
     cluster.manager(leader).append(AT, batch, Acks::All, AppendOrigin::Client)
@@ -57,9 +67,7 @@ fn append_large(cluster: &Cluster, leader: i32, sequence: i32) -> Result<Appende
 /// Stops two brokers, and restarts broker 2 without any trace of producer 9's last two batches (sequences 2 and 3).
 fn restarted_with_missing_batches() -> Cluster {
     let mut cluster = Cluster::start(2, 1);
-    let (key, value) = ("internal.segment.bytes".into(), Some("1100".into()));
-    let setting = MetadataRecord::SetConfig { resource: ConfigResource::topic("orders"), key, value };
-    cluster.controller.change(|image| image.replay_record(&setting));
+    cluster.controller.change(limit_segments_to_four_batches);
     for sequence in 0..4 {
         cluster.committed(1, append_large(&cluster, 1, sequence).unwrap(), WAIT_TIMEOUT).unwrap();
     }
@@ -90,10 +98,38 @@ fn a_leader_with_missing_batches_stores_no_retry_twice() {
     assert!(!append_large(&cluster, 2, 4).unwrap().duplicate);
 }
 
+/// Restarts a broker without the second of three segments and without `more_files`. Nothing repairs the segment.
+fn restarted_without_segment(more_files: &[&str]) -> Broker {
+    let mut broker = Broker::start();
+    broker.change(limit_segments_to_four_batches);
+    for _ in 0..9 {
+        broker.produce(&"x".repeat(200));
+    }
+    // Let the recovery point reach its checkpoint.
+    (0..100).for_each(|_| broker.settle());
+    for name in ["00000000000000000004.log"].iter().chain(more_files) {
+        broker.fs.remove_file(&Path::new("/a/orders-0").join(name)).unwrap();
+    }
+    broker.restart(false);
+    assert_eq!(broker.replicas.manager().repair_status().findings.len(), 1);
+    broker
+}
+
+fn append_as_new_producer(broker: &Broker) -> Result<Offset, AppendError> {
+    let appended = broker.replicas.manager().append(AT, idempotent_batch(9, 0, "new"), Acks::All, AppendOrigin::Client);
+    appended.map(|appended| appended.base_offset)
+}
+
 #[test]
-fn the_only_replica_in_sync_accepts_producers_despite_missing_batches() {
-    let cluster = restarted_with_missing_batches();
-    cluster.controller.elect(2, &[2]);
-    let appended = cluster.manager(2).append(AT, idempotent_batch(10, 0, "new"), Acks::All, AppendOrigin::Client);
-    assert_eq!(appended.map(|appended| appended.base_offset), Ok(5));
+fn producers_wait_30_seconds_at_most_for_a_delayed_repair() {
+    let broker = restarted_without_segment(&["00000000000000000008.snapshot"]);
+    broker.clock.0.fetch_add(29_000, Ordering::Relaxed);
+    assert_eq!(append_as_new_producer(&broker), Err(AppendError::NotLeaderOrFollower));
+    broker.clock.0.fetch_add(1000, Ordering::Relaxed);
+    assert_eq!(append_as_new_producer(&broker), Ok(9));
+}
+
+#[test]
+fn producers_do_not_wait_if_a_snapshot_covers_the_missing_batches() {
+    assert_eq!(append_as_new_producer(&restarted_without_segment(&[])), Ok(9));
 }
