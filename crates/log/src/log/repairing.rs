@@ -23,7 +23,7 @@ impl Log {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
     }
 
-    /// Returns the incomplete segments whose missing batches may also be missing from the producer state. Until they
+    /// Returns the corrupt segments whose batches may be missing from the producer state. Until they
     /// are repaired, the log may accept a duplicate of such a batch, or reject the producer's next batch.
     pub fn segments_without_producer_state(&self) -> impl Iterator<Item = Offset> {
         self.segments.iter().filter(|segment| segment.lacks_producer_state).map(|segment| segment.base_offset)
@@ -31,7 +31,7 @@ impl Log {
 
     /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
-        let corrupt = self.segments.iter().filter(|segment| segment.is_incomplete || segment.is_marked_corrupt);
+        let corrupt = self.segments.iter().filter(|segment| segment.was_opened_corrupt());
         corrupt.map(|segment| segment.base_offset)
     }
 
@@ -138,7 +138,8 @@ impl Log {
             self.take_offline_unless_transient(forgotten)?;
             self.harmless_gaps.exclude_below(repair.target.offsets.end);
         }
-        let rebuilds = repair.target.is_incomplete || !repair.restores_original() || repaired.segments.len() > 1;
+        let rebuilds =
+            self.segments[index].was_opened_corrupt() || !repair.restores_original() || repaired.segments.len() > 1;
         let swapped = self.replace_segment(index, std::mem::take(&mut repaired.segments), rebuilds);
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
@@ -155,6 +156,12 @@ impl Log {
         // Invalidate running flushes and compactions, because they refer to the old file.
         self.generation += 1;
         let end = self.segments[index + 1].base_offset;
+        if self.segments[index].was_opened_corrupt() && !self.active().was_opened_corrupt() {
+            // A shutdown may have left a snapshot within the active segment, which lacks the repaired batches.
+            let active_base = self.active().base_offset;
+            let mut later = list_snapshots(&storage)?.into_iter().filter(|offset| *offset > active_base);
+            later.try_for_each(|offset| remove_snapshot(&storage, offset))?;
+        }
         let old = &mut self.segments[index];
         // Remove what is derived from the batches first, so that after a crash it is rebuilt for whichever segment files
         // are in place.

@@ -147,10 +147,9 @@ impl Log {
         self.on_high_watermark_updated(high_watermark);
         snapshot.map_or(Ok(()), |snapshot| self.load_producers(snapshot))?;
         self.replay_producers(from, &times)?;
-        // A later snapshot proves nothing, because it may have been written while the batches were missing.
         for i in 0..self.segments.len() {
             self.segments[i].lacks_producer_state =
-                self.segments[i].is_incomplete && read_snapshot(&self.storage, self.end_of_segment(i))?.is_none();
+                self.segments[i].was_opened_corrupt() && !self.has_original_snapshot(i)?;
         }
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
@@ -277,7 +276,33 @@ impl Log {
                 }
             } else if has_missed_batches {
                 has_missed_batches = !self.adopt_snapshot_after(i)?;
+            } else if let Some(end) = bases.get(i + 1) {
+                self.complete_snapshot(*end)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Whether a snapshot covers the batches that segment `i` lacks. A later snapshot, or one at the log end, may have
+    /// been written while they were missing.
+    fn has_original_snapshot(&self, i: usize) -> Result<bool, StorageError> {
+        let end = self.end_of_segment(i);
+        Ok(end < self.log_end_offset && read_snapshot(&self.storage, end)?.is_some())
+    }
+
+    /// Rewrites the snapshot at `offset`, which a replay has reached, if it lacks batches that the replay has found.
+    /// Such a snapshot was written before the repair of an earlier segment.
+    fn complete_snapshot(&mut self, offset: Offset) -> Result<(), StorageError> {
+        let Some(stored) = read_snapshot(&self.storage, offset)? else { return Ok(()) };
+        // The next segment's transaction index depends on the open transactions, so those must not change.
+        let open = self.producers.open_before(Offset::MAX);
+        if let Some(seal) = stored.seal
+            && stored.in_transactions().open_before(Offset::MAX) == open
+            && stored.lacks_batches_of(&self.producers)
+        {
+            write_snapshot(&self.storage, offset, &self.producers, seal)?;
+            self.unsynced_side_files.push(snapshot_path(&self.storage, offset));
+            self.names_changed += 1;
         }
         Ok(())
     }

@@ -10,6 +10,8 @@
 //! sequence number and offset delta. Kafka and releases before 0.5.0 read it as an entry without a batch, which the next
 //! entry replaces. Those releases would reject a longer trailer.
 
+use std::collections::BTreeMap;
+
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
@@ -99,6 +101,12 @@ impl ProducerSnapshot {
     pub(crate) fn in_transactions(&self) -> ProducerState {
         let open = self.entries().filter(|stored| stored.current_transaction_first_offset >= 0);
         ProducerState::of(open.map(|stored| (stored.producer_id, stored.to_producer(self.offset))))
+    }
+
+    /// Whether a producer in `state` has a later batch than in this snapshot.
+    pub(crate) fn lacks_batches_of(&self, state: &ProducerState) -> bool {
+        let stored: BTreeMap<_, _> = self.entries().map(|stored| (stored.producer_id, stored.last_offset)).collect();
+        state.entries().iter().any(|(id, entry)| entry.last_data_offset() > stored.get(id).copied())
     }
 
     /// Returns the file's content with another seal.

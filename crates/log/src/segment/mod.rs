@@ -68,7 +68,7 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
-    /// Whether the segment is incomplete and no producer snapshot at its end covers the missing batches.
+    /// Whether the segment was corrupt when the log was opened, and no producer snapshot is known to cover it.
     pub(crate) lacks_producer_state: bool,
     /// Whether the segment was marked as corrupt before the last restart.
     pub(crate) is_marked_corrupt: bool,
@@ -425,6 +425,10 @@ impl Segment {
 
     pub(crate) fn close_file(&mut self) {
         self.file.close();
+    }
+
+    pub(crate) fn was_opened_corrupt(&self) -> bool {
+        self.is_incomplete || self.is_marked_corrupt
     }
 
     pub(crate) fn is_dirty(&self) -> bool {

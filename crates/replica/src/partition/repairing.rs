@@ -70,6 +70,9 @@ impl Partition {
 
     /// Prepares a leadership whose log may lack producer state, and returns until when producers wait at most.
     pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<MonotonicTime> {
+        log.segments_without_producer_state().next()?;
+        // A reopened replica can become the leader before it has reported its segments.
+        self.report_corrupt_segments(log);
         self.lacks_repairable_producer_state(log).then(|| {
             self.incident(Incident::ProducersWait);
             // The next repair attempt transfers the leadership to an intact replica.
@@ -87,7 +90,8 @@ impl Partition {
     }
 
     fn lacks_repairable_producer_state(&self, log: &Log) -> bool {
-        log.segments_without_producer_state().any(|base| !self.core.findings.is_unrecoverable((self.at, base)))
+        log.segments_without_producer_state()
+            .any(|base_offset| self.core.findings.is_repairable((self.at, base_offset)))
     }
 
     /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].

@@ -36,6 +36,7 @@ mod read_errors;
 mod real_files;
 mod rebuilding;
 mod repair;
+mod repaired_producers;
 mod replicas;
 mod retention;
 mod rig;

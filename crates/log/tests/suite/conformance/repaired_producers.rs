@@ -1,0 +1,112 @@
+//! The producer state of a log that lacks batches, before and after its repair.
+
+use std::path::Path;
+
+use raftsman_log::PreviousShutdown;
+use raftsman_log::fs::FileSystem;
+use raftsman_types::{Offset, ProducerId};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::repair::{open_for_repair, repair_from, scanned};
+use super::rig::{DIRECTORY, NOW, Rig, batch, producer_batch, small_segments};
+
+/// Producers take turns, and each stops after three batches, so that later batches do not make up for lost ones.
+fn filled(batches: i64) -> Rig {
+    let mut rig = Rig::new(small_segments());
+    for i in 0..batches {
+        rig.append(producer_batch(i / 3, 0, 2 * (i % 3) as i32, 2), 0);
+    }
+    close(&mut rig);
+    rig
+}
+
+/// Closes the log, and returns its end offset.
+fn close(rig: &mut Rig) -> Offset {
+    let end = rig.log.log_end_offset();
+    rig.log.flush(NOW).unwrap();
+    rig.log.on_recovery_point_checkpointed(end).unwrap();
+    rig.log.close(NOW).unwrap();
+    end
+}
+
+fn restart(rig: &mut Rig) {
+    let end = close(rig);
+    open_for_repair(rig, PreviousShutdown::Clean, end).unwrap();
+}
+
+fn base_offsets(rig: &Rig, suffix: &str) -> Vec<Offset> {
+    rig.file_names(suffix).iter().map(|name| name.trim_end_matches(suffix).parse().unwrap()).collect()
+}
+
+fn remove_snapshots_above(rig: &Rig, offset: Offset) {
+    for offset in base_offsets(rig, ".snapshot").into_iter().filter(|it| *it > offset) {
+        rig.fs.remove_file(&Path::new(DIRECTORY).join(format!("{offset:020}.snapshot"))).unwrap();
+    }
+}
+
+fn sequences(rig: &Rig) -> Vec<(ProducerId, i32)> {
+    rig.log.active_producers().iter().map(|producer| (producer.id, producer.last_sequence)).collect()
+}
+
+/// Appends batches without a producer ID, or restarts the log after a shutdown or a kill.
+fn random_step(rig: &mut Rig, random: &mut StdRng) {
+    match random.random_range(0..3) {
+        0 => (0..random.random_range(1..12)).for_each(|seed| _ = rig.append(batch(3, seed), 0)),
+        1 => restart(rig),
+        _ => {
+            rig.log.flush(NOW).unwrap();
+            open_for_repair(rig, PreviousShutdown::Unclean, rig.log.log_end_offset()).unwrap();
+        }
+    }
+}
+
+#[test]
+fn the_producer_state_is_complete_or_known_to_be_incomplete_in_random_histories() {
+    for seed in 0..100 {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let batches = random.random_range(15..40);
+        let (mut source, mut rig) = (filled(batches), filled(batches));
+        source.open_again(true, 2 * batches);
+        let segments = base_offsets(&rig, ".log");
+        let base_offset = segments[random.random_range(0..segments.len() - 1)];
+        rig.file(&format!("{base_offset:020}.log")).set_length(random.random_range(0..400)).unwrap();
+        let has_snapshots = random.random_bool(0.3);
+        if !has_snapshots {
+            remove_snapshots_above(&rig, base_offset);
+        }
+        open_for_repair(&mut rig, PreviousShutdown::Clean, 2 * batches).unwrap();
+        for _ in 0..random.random_range(1..5) {
+            assert_eq!(rig.log.segments_without_producer_state().next().is_none(), has_snapshots, "seed {seed}");
+            assert_eq!(sequences(&rig) == sequences(&source), has_snapshots, "seed {seed}");
+            random_step(&mut rig, random);
+        }
+        let repair = scanned(&mut rig.log, base_offset);
+        repair_from(&mut rig.log, repair, &source.log).unwrap();
+        for _ in 0..4 {
+            assert_eq!(rig.log.segments_without_producer_state().next(), None, "seed {seed}");
+            assert_eq!(sequences(&rig), sequences(&source), "seed {seed}");
+            random_step(&mut rig, random);
+        }
+    }
+}
+
+#[test]
+fn a_shutdown_does_not_hide_that_the_last_segment_lacks_producer_state() {
+    let (mut source, mut rig) = (filled(3), filled(3));
+    source.open_again(true, 6);
+    remove_snapshots_above(&rig, 0);
+    // This changes the second batch's producer ID.
+    let name = format!("{:020}.log", 0);
+    let position = rig.content(&name).len() / 3 + 50;
+    rig.file(&name).write_all_at(&[9], position as u64).unwrap();
+    open_for_repair(&mut rig, PreviousShutdown::Unclean, 6).unwrap();
+    drop(scanned(&mut rig.log, 0));
+    restart(&mut rig);
+    assert_eq!(Vec::from_iter(rig.log.segments_without_producer_state()), [0]);
+
+    let repair = scanned(&mut rig.log, 0);
+    repair_from(&mut rig.log, repair, &source.log).unwrap();
+    restart(&mut rig);
+    assert_eq!(sequences(&rig), sequences(&source));
+}
