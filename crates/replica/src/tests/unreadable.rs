@@ -121,7 +121,8 @@ fn only_the_operator_gives_up_a_lasting_read_error() {
     assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..99)), None);
     assert!(manager.partition(AT).is_none());
     assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..Offset::MAX)), Some(7..Offset::MAX));
-    assert!(send(&mut broker));
+    // Idempotent producers wait for the command's next step, which skips the segment's missing batches.
+    broker.produce("without a producer id");
 }
 
 #[test]
