@@ -12,9 +12,9 @@ const FILE: &str = "/opt/kafka/config/server.properties";
 fn container_with_data(marks: &[&str]) -> Container {
     let mut container = Container::new();
     let data = container.mount("data", "/var/lib/raftsman");
-    fs::write(data.join("meta.properties"), JOINED).unwrap();
+    fs::write(data.join("meta.properties"), JOINED).expect("written");
     for mark in marks {
-        fs::write(data.join(mark), "").unwrap();
+        fs::write(data.join(mark), "").expect("written");
     }
     container
 }

@@ -24,24 +24,24 @@ fn filled(batches: i64) -> Rig {
 /// Closes the log, and returns its end offset.
 fn close(rig: &mut Rig) -> Offset {
     let end = rig.log.log_end_offset();
-    rig.log.flush(NOW).unwrap();
-    rig.log.on_recovery_point_checkpointed(end).unwrap();
-    rig.log.close(NOW).unwrap();
+    rig.log.flush(NOW).expect("flushed");
+    rig.log.on_recovery_point_checkpointed(end).expect("noted");
+    rig.log.close(NOW).expect("closed");
     end
 }
 
 fn restart(rig: &mut Rig) {
     let end = close(rig);
-    open_for_repair(rig, PreviousShutdown::Clean, end).unwrap();
+    open_for_repair(rig, PreviousShutdown::Clean, end).expect("opened");
 }
 
 fn base_offsets(rig: &Rig, suffix: &str) -> Vec<Offset> {
-    rig.file_names(suffix).iter().map(|name| name.trim_end_matches(suffix).parse().unwrap()).collect()
+    rig.file_names(suffix).iter().map(|name| name.trim_end_matches(suffix).parse().expect("an offset")).collect()
 }
 
 fn remove_snapshots_above(rig: &Rig, offset: Offset) {
     for offset in base_offsets(rig, ".snapshot").into_iter().filter(|it| *it > offset) {
-        rig.fs.remove_file(&Path::new(DIRECTORY).join(format!("{offset:020}.snapshot"))).unwrap();
+        rig.fs.remove_file(&Path::new(DIRECTORY).join(format!("{offset:020}.snapshot"))).expect("removed");
     }
 }
 
@@ -55,8 +55,8 @@ fn random_step(rig: &mut Rig, random: &mut StdRng) {
         0 => (0..random.random_range(1..12)).for_each(|seed| _ = rig.append(batch(3, seed), 0)),
         1 => restart(rig),
         _ => {
-            rig.log.flush(NOW).unwrap();
-            open_for_repair(rig, PreviousShutdown::Unclean, rig.log.log_end_offset()).unwrap();
+            rig.log.flush(NOW).expect("flushed");
+            open_for_repair(rig, PreviousShutdown::Unclean, rig.log.log_end_offset()).expect("opened");
         }
     }
 }
