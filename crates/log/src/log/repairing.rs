@@ -138,8 +138,8 @@ impl Log {
             self.take_offline_unless_transient(forgotten)?;
             self.harmless_gaps.exclude_below(repair.target.offsets.end);
         }
-        let rebuilds =
-            self.segments[index].was_opened_corrupt() || !repair.restores_original() || repaired.segments.len() > 1;
+        let was_missed = repair.target.is_incomplete || self.segments[index].lacks_producer_state;
+        let rebuilds = was_missed || !repair.restores_original() || repaired.segments.len() > 1;
         let swapped = self.replace_segment(index, std::mem::take(&mut repaired.segments), rebuilds);
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
@@ -156,7 +156,7 @@ impl Log {
         // Invalidate running flushes and compactions, because they refer to the old file.
         self.generation += 1;
         let end = self.segments[index + 1].base_offset;
-        if self.segments[index].was_opened_corrupt() && !self.active().was_opened_corrupt() {
+        if rebuilds_transactions && self.segments[index].was_opened_corrupt() && !self.active().was_opened_corrupt() {
             // A shutdown may have left a snapshot within the active segment, which lacks the repaired batches.
             let active_base = self.active().base_offset;
             let mut later = list_snapshots(&storage)?.into_iter().filter(|offset| *offset > active_base);

@@ -20,7 +20,7 @@ use crate::producer::{
     decode_snapshot, encode_snapshot,
 };
 use crate::scanner::{BatchScanner, Scanned};
-use crate::segment::LOOKUP_BLOCK_BYTES;
+use crate::segment::{FindError, LOOKUP_BLOCK_BYTES};
 use crate::storage::LogStorage;
 
 /// The maximum number of producers whose state a leader sends to a follower that will never receive their batches (see
@@ -276,8 +276,8 @@ impl Log {
                 }
             } else if has_missed_batches {
                 has_missed_batches = !self.adopt_snapshot_after(i)?;
-            } else if let Some(end) = bases.get(i + 1) {
-                self.complete_snapshot(*end)?;
+            } else if i + 1 < bases.len() {
+                self.reconcile_snapshot_after(i)?;
             }
         }
         Ok(())
@@ -290,19 +290,30 @@ impl Log {
         Ok(end < self.log_end_offset && read_snapshot(&self.storage, end)?.is_some())
     }
 
-    /// Rewrites the snapshot at `offset`, which a replay has reached, if it lacks batches that the replay has found.
-    /// Such a snapshot was written before the repair of an earlier segment.
-    fn complete_snapshot(&mut self, offset: Offset) -> Result<(), StorageError> {
-        let Some(stored) = read_snapshot(&self.storage, offset)? else { return Ok(()) };
-        // The next segment's transaction index depends on the open transactions, so those must not change.
-        let open = self.producers.open_before(Offset::MAX);
-        if let Some(seal) = stored.seal
-            && stored.in_transactions().open_before(Offset::MAX) == open
-            && stored.lacks_batches_of(&self.producers)
-        {
-            write_snapshot(&self.storage, offset, &self.producers, seal)?;
-            self.unsynced_side_files.push(snapshot_path(&self.storage, offset));
-            self.names_changed += 1;
+    /// Compares the replayed state with the snapshot at the end of the sealed segment `i`. If they differ, the snapshot
+    /// may have been written before the repair of an earlier segment, or the replay may have read a corrupt header.
+    fn reconcile_snapshot_after(&mut self, i: usize) -> Result<(), StorageError> {
+        let end = self.end_of_segment(i);
+        let Some(stored) = read_snapshot(&self.storage, end)? else { return Ok(()) };
+        let Some(seal) = stored.seal else { return Ok(()) };
+        let has_same_transactions =
+            stored.in_transactions().open_before(Offset::MAX) == self.producers.open_before(Offset::MAX);
+        if has_same_transactions && !stored.lacks_batches_of(&self.producers) {
+            return Ok(());
+        }
+        match self.segments[i].check_batches(&self.storage, end) {
+            // The next segment's transaction index depends on the open transactions, so those must not change.
+            Ok(_) if !has_same_transactions => {}
+            Ok(_) => {
+                write_snapshot(&self.storage, end, &self.producers, seal)?;
+                self.unsynced_side_files.push(snapshot_path(&self.storage, end));
+                self.names_changed += 1;
+            }
+            Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => return Err(error),
+            Err(_) => {
+                self.segments[i].is_marked_corrupt = true;
+                self.load_producers(stored)?;
+            }
         }
         Ok(())
     }

@@ -70,7 +70,7 @@ pub(crate) struct Segment {
     pub(crate) is_incomplete: bool,
     /// Whether the segment was corrupt when the log was opened, and no producer snapshot is known to cover it.
     pub(crate) lacks_producer_state: bool,
-    /// Whether the segment was marked as corrupt before the last restart.
+    /// Whether the segment was marked as corrupt before the last restart, or a replay found it to be corrupt.
     pub(crate) is_marked_corrupt: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.

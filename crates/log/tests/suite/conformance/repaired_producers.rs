@@ -45,6 +45,12 @@ fn remove_snapshots_above(rig: &Rig, offset: Offset) {
     }
 }
 
+/// Corrupts the header of the batch at `index` in a segment.
+fn change_producer_id(rig: &Rig, base_offset: Offset, index: usize) {
+    let position = index * producer_batch(0, 0, 0, 2).len() + 50;
+    rig.file(&format!("{base_offset:020}.log")).write_all_at(&[99], position as u64).expect("written");
+}
+
 fn sequences(rig: &Rig) -> Vec<(ProducerId, i32)> {
     rig.log.active_producers().iter().map(|producer| (producer.id, producer.last_sequence)).collect()
 }
@@ -96,10 +102,7 @@ fn a_shutdown_does_not_hide_that_the_last_segment_lacks_producer_state() {
     let (mut source, mut rig) = (filled(3), filled(3));
     source.open_again(true, 6);
     remove_snapshots_above(&rig, 0);
-    // This changes the second batch's producer ID.
-    let name = format!("{:020}.log", 0);
-    let position = rig.content(&name).len() / 3 + 50;
-    rig.file(&name).write_all_at(&[9], position as u64).unwrap();
+    change_producer_id(&rig, 0, 1);
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 6).unwrap();
     drop(scanned(&mut rig.log, 0));
     restart(&mut rig);
@@ -107,6 +110,24 @@ fn a_shutdown_does_not_hide_that_the_last_segment_lacks_producer_state() {
 
     let repair = scanned(&mut rig.log, 0);
     repair_from(&mut rig.log, repair, &source.log).unwrap();
+    restart(&mut rig);
+    assert_eq!(sequences(&rig), sequences(&source));
+}
+
+#[test]
+fn the_replay_after_a_repair_prefers_a_snapshot_to_a_corrupt_header() {
+    let (mut source, mut rig) = (filled(36), filled(36));
+    source.open_again(true, 72);
+    let later = base_offsets(&rig, ".log")[2];
+    rig.file(&format!("{:020}.log", 0)).set_length(200).unwrap();
+    change_producer_id(&rig, later, 2);
+    open_for_repair(&mut rig, PreviousShutdown::Clean, 72).unwrap();
+    for base_offset in [0, later] {
+        assert_eq!(rig.log.corrupt_segments().next(), Some(base_offset));
+        let repair = scanned(&mut rig.log, base_offset);
+        repair_from(&mut rig.log, repair, &source.log).unwrap();
+        assert_eq!(sequences(&rig), sequences(&source));
+    }
     restart(&mut rig);
     assert_eq!(sequences(&rig), sequences(&source));
 }
