@@ -16,6 +16,7 @@ use super::moving_directories::broker::{A, B, Broker, create_topic};
 use super::paused_disk::{boot, send, start};
 use crate::integrity::repair::unreadable::give_up_unreadable;
 use crate::integrity::repair::unreadable::reopen_unreadable;
+use crate::sim::RepairRequest;
 use crate::startup::resuming::reopen_paused;
 
 const META_PROPERTIES: &str = "/a/meta.properties";
@@ -49,6 +50,16 @@ fn retry(broker: &mut Broker) {
     reopen_unreadable(&broker.replicas.manager().inner);
     reopen_paused(&broker.replicas.manager().inner);
     broker.settle();
+}
+
+/// Runs the repair task until it waits for a timer.
+fn run_repairs(broker: &mut Broker) {
+    let mut requests = broker.replicas.poll_repair();
+    while let Some(request) = requests.pop() {
+        let RepairRequest::Blocking(work) = request else { panic!("there is no other broker") };
+        work();
+        requests.extend(broker.replicas.poll_repair());
+    }
 }
 
 /// Does the work of the controller and its session. Returns whether a directory resumes.
@@ -121,8 +132,9 @@ fn only_the_operator_gives_up_a_lasting_read_error() {
     assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..99)), None);
     assert!(manager.partition(AT).is_none());
     assert_eq!(give_up_unreadable(&manager.inner, AT, &(0..Offset::MAX)), Some(7..Offset::MAX));
-    // Idempotent producers wait for the command's next step, which skips the segment's missing batches.
-    broker.produce("without a producer id");
+    // The command continues with a repair attempt. No time passes, so producers do not wait for their timeout.
+    run_repairs(&mut broker);
+    assert!(send(&mut broker));
 }
 
 #[test]
