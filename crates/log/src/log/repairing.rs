@@ -29,9 +29,10 @@ impl Log {
         self.segments.iter().filter(|segment| segment.lacks_producer_state).map(|segment| segment.base_offset)
     }
 
-    /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart.
+    /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart, and those
+    /// in which a replay found a wrong checksum.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
-        let corrupt = self.segments.iter().filter(|segment| segment.was_opened_corrupt());
+        let corrupt = self.segments.iter().filter(|segment| segment.is_known_corrupt());
         corrupt.map(|segment| segment.base_offset)
     }
 
@@ -156,7 +157,7 @@ impl Log {
         // Invalidate running flushes and compactions, because they refer to the old file.
         self.generation += 1;
         let end = self.segments[index + 1].base_offset;
-        if rebuilds_transactions && self.segments[index].was_opened_corrupt() && !self.active().was_opened_corrupt() {
+        if rebuilds_transactions && self.segments[index].is_known_corrupt() && !self.active().is_known_corrupt() {
             // A shutdown may have left a snapshot within the active segment, which lacks the repaired batches.
             let active_base = self.active().base_offset;
             let mut later = list_snapshots(&storage)?.into_iter().filter(|offset| *offset > active_base);

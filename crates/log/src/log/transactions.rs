@@ -149,7 +149,7 @@ impl Log {
         self.replay_producers(from, &times)?;
         for i in 0..self.segments.len() {
             self.segments[i].lacks_producer_state =
-                self.segments[i].was_opened_corrupt() && !self.has_original_snapshot(i)?;
+                self.segments[i].is_known_corrupt() && !self.has_original_snapshot(i)?;
         }
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);

@@ -68,7 +68,7 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
-    /// Whether the segment was corrupt when the log was opened, and no producer snapshot is known to cover it.
+    /// Whether the segment is known to be corrupt, and no producer snapshot is known to cover its batches.
     pub(crate) lacks_producer_state: bool,
     /// Whether the segment was marked as corrupt before the last restart, or a replay found it to be corrupt.
     pub(crate) is_marked_corrupt: bool,
@@ -427,7 +427,7 @@ impl Segment {
         self.file.close();
     }
 
-    pub(crate) fn was_opened_corrupt(&self) -> bool {
+    pub(crate) fn is_known_corrupt(&self) -> bool {
         self.is_incomplete || self.is_marked_corrupt
     }
 
