@@ -8,9 +8,7 @@ use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
-use super::partition_files::{
-    list_snapshots, load_snapshot, read_snapshot, remove_snapshot, snapshot_path, write_snapshot,
-};
+use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, remove_snapshot, snapshot_path};
 use crate::atomic_file::{write_atomically, write_renamed};
 use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
@@ -242,6 +240,9 @@ impl Log {
     fn replay_producers(&mut self, from: Offset, times: &WriteTimes) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         let mut has_missed_batches = false;
+        // The snapshot after the first rebuilt segment is written last. If the replay is interrupted, its absence makes
+        // the next replay start there too, and correct the remaining snapshots.
+        let mut first_snapshot = None;
         for i in 0..self.segments.len() {
             // Recovery sets `is_without_producers` if it found no batch with a producer id, so the segment needs no
             // replay. Clear the flag now, because a later append may add such a batch.
@@ -268,7 +269,13 @@ impl Log {
                 match bases.get(i + 1) {
                     Some(end) => {
                         self.check_index_after(i)?;
-                        self.seal_found_transactions(i, *end)?;
+                        match self.seal_rebuilt_index(i, *end)? {
+                            Some(snapshot) if first_snapshot.is_none() => {
+                                first_snapshot = Some((*end, snapshot, self.names_changed));
+                            }
+                            Some(snapshot) => self.write_rebuilt_snapshot(*end, &snapshot)?,
+                            None => {}
+                        }
                     }
                     // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
                     // index, so remove it. Closing the log writes a new one.
@@ -280,7 +287,11 @@ impl Log {
                 self.reconcile_snapshot_after(i)?;
             }
         }
-        Ok(())
+        let Some((end, snapshot, names_changed)) = first_snapshot else { return Ok(()) };
+        if self.names_changed != names_changed {
+            self.storage.sync_directory()?;
+        }
+        self.write_rebuilt_snapshot(end, &snapshot)
     }
 
     /// Whether a snapshot covers the batches that segment `i` lacks. A later snapshot, or one at the log end, may have
@@ -304,11 +315,7 @@ impl Log {
         match self.segments[i].check_batches(&self.storage, end) {
             // The next segment's transaction index depends on the open transactions, so those must not change.
             Ok(_) if !has_same_transactions => {}
-            Ok(_) => {
-                write_snapshot(&self.storage, end, &self.producers, seal)?;
-                self.unsynced_side_files.push(snapshot_path(&self.storage, end));
-                self.names_changed += 1;
-            }
+            Ok(_) => self.write_rebuilt_snapshot(end, &encode_snapshot(&self.producers, end, seal))?,
             Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => return Err(error),
             Err(_) => {
                 self.segments[i].is_marked_corrupt = true;
@@ -360,6 +367,13 @@ impl Log {
     /// Writes the rebuilt transaction index of the sealed segment `i`, and the producer snapshot at its end offset
     /// `end`.
     pub(super) fn seal_found_transactions(&mut self, i: usize, end: Offset) -> Result<(), StorageError> {
+        let snapshot = self.seal_rebuilt_index(i, end)?;
+        snapshot.map_or(Ok(()), |snapshot| self.write_rebuilt_snapshot(end, &snapshot))
+    }
+
+    /// Writes the rebuilt transaction index of the sealed segment `i`. Returns the producer snapshot to write at `end`.
+    fn seal_rebuilt_index(&mut self, i: usize, end: Offset) -> Result<Option<Vec<u8>>, StorageError> {
+        self.names_changed += 1;
         let segment = &mut self.segments[i];
         let base_offset = segment.base_offset;
         if segment.transactions.pending() > 0 {
@@ -369,11 +383,17 @@ impl Log {
         // Write no producer snapshot if Kafka's compaction has left an offset gap after the segment. Raftsman's
         // compaction leaves no such gaps, so if a snapshot by Raftsman followed the gap, recovery would conclude that a
         // segment was lost.
-        if !segment.is_before_gap {
-            let seal = segment.transactions.seal(&self.storage, base_offset)?;
-            write_snapshot(&self.storage, end, &self.producers, seal)?;
-            self.unsynced_side_files.push(snapshot_path(&self.storage, end));
+        if segment.is_before_gap {
+            return Ok(None);
         }
+        let seal = segment.transactions.seal(&self.storage, base_offset)?;
+        Ok(Some(encode_snapshot(&self.producers, end, seal)))
+    }
+
+    fn write_rebuilt_snapshot(&mut self, end: Offset, snapshot: &[u8]) -> Result<(), StorageError> {
+        let path = snapshot_path(&self.storage, end);
+        write_renamed(&*self.storage.fs, &path, snapshot, false)?;
+        self.unsynced_side_files.push(path);
         self.names_changed += 1;
         Ok(())
     }

@@ -1,15 +1,19 @@
 //! The producer state of a log that lacks batches, before and after its repair.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use raftsman_log::PreviousShutdown;
 use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_types::{Offset, ProducerId};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::repair::{open_for_repair, repair_from, scanned};
 use super::rig::{DIRECTORY, NOW, Rig, batch, producer_batch, small_segments};
+
+const FULL: Fault = Fault::Error(ErrorKind::StorageFull);
 
 /// Producers take turns, and each stops after three batches, so that later batches do not make up for lost ones.
 fn filled(batches: i64) -> Rig {
@@ -67,9 +71,35 @@ fn random_step(rig: &mut Rig, random: &mut StdRng) {
     }
 }
 
+/// Repairs a segment with a fault after `skip` changes. If it occurs, `stop` ends the process, and the reopened log
+/// repairs what is still corrupt. Returns whether it occurred.
+fn repair_with_fault(
+    rig: &mut Rig,
+    source: &Rig,
+    base: Offset,
+    (skip, fault): (u64, Fault),
+    stop: fn(&MemoryFs),
+) -> bool {
+    rig.log.flush(NOW).expect("flushed");
+    let (end, repair) = (rig.log.log_end_offset(), scanned(&mut rig.log, base));
+    rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
+    let outcome = repair_from(&mut rig.log, repair, &source.log);
+    if !rig.fs.disarm() {
+        outcome.expect("repaired");
+        return false;
+    }
+    stop(&rig.fs);
+    open_for_repair(rig, PreviousShutdown::Unclean, end).expect("opened");
+    let mut repair = rig.log.begin_repair(base, NOW).expect("begun").expect("the segment exists");
+    if repair.scan().expect("scanned") {
+        repair_from(&mut rig.log, repair, &source.log).expect("repaired");
+    }
+    true
+}
+
 #[test]
 fn the_producer_state_is_complete_or_known_to_be_incomplete_in_random_histories() {
-    for seed in 0..100 {
+    for seed in 0..200 {
         let random = &mut StdRng::seed_from_u64(seed);
         let batches = random.random_range(15..40);
         let (mut source, mut rig) = (filled(batches), filled(batches));
@@ -87,12 +117,44 @@ fn the_producer_state_is_complete_or_known_to_be_incomplete_in_random_histories(
             assert_eq!(sequences(&rig) == sequences(&source), has_snapshots, "seed {seed}");
             random_step(&mut rig, random);
         }
-        let repair = scanned(&mut rig.log, base_offset);
-        repair_from(&mut rig.log, repair, &source.log).unwrap();
+        repair_with_fault(&mut rig, &source, base_offset, (random.random_range(0..80), FULL), MemoryFs::kill);
         for _ in 0..4 {
             assert_eq!(rig.log.segments_without_producer_state().next(), None, "seed {seed}");
             assert_eq!(sequences(&rig), sequences(&source), "seed {seed}");
             random_step(&mut rig, random);
+        }
+    }
+}
+
+/// A log whose first segment lost batches and their snapshot, and that has written snapshots since.
+fn written_while_corrupt() -> Rig {
+    let mut rig = filled(24);
+    rig.file(&format!("{:020}.log", 0)).set_length(200).expect("truncated");
+    remove_snapshots_above(&rig, 0);
+    open_for_repair(&mut rig, PreviousShutdown::Clean, 48).expect("opened");
+    rig.append_batches(10, 3);
+    restart(&mut rig);
+    rig.fs.open_volume(Path::new("/data")).and_then(|volume| volume.sync()).expect("synced");
+    rig
+}
+
+#[test]
+fn a_fault_at_any_step_of_a_repair_loses_no_producer_state() {
+    let mut source = filled(24);
+    source.open_again(true, 48);
+    let (crash, kill): (fn(&MemoryFs), _) = (MemoryFs::crash, MemoryFs::kill);
+    for (fault, stop) in [(Fault::PowerCut, crash), (FULL, crash), (FULL, kill)] {
+        for skip in 0.. {
+            let mut rig = written_while_corrupt();
+            let has_failed = repair_with_fault(&mut rig, &source, 0, (skip, fault), stop);
+            for _ in 0..2 {
+                assert_eq!(sequences(&rig), sequences(&source), "{fault:?} after {skip} changes");
+                restart(&mut rig);
+            }
+            if !has_failed {
+                assert!(skip > 5);
+                break;
+            }
         }
     }
 }
