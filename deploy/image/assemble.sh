@@ -52,7 +52,7 @@ for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
         tools="$tools /usr/local/bin/$name"
     done
 done
-for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin kafka/bin; do
+for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin; do
     mkdir -p "$image/$folder"
     # shellcheck disable=SC2086 # the paths are words
     ln -s $tools "$image/$folder"
@@ -98,8 +98,8 @@ for name in var/lib/raftsman tmp etc/kafka etc/kafka/secrets home/appuser opt/ka
     mkdir -p "$image/$name"
     chmod 1777 "$image/$name"
 done
-# The stock files have the lines that scripts replace with sed. Those in kraft/ have a static quorum, as in Kafka 3.
-config=$image/opt/kafka/config
+# stock.sh installs these files. They have the lines that scripts replace with sed. Those in kraft/ have a static quorum, as in Kafka 3.
+config=$image/usr/local/lib/raftsman/config
 mkdir -p "$config/kraft"
 tr -d '\r' <"$here/server.properties" >"$config/server.properties"
 sed 's/=broker,controller/=broker/; s/^node.id=1/node.id=2/; s#,CONTROLLER://:9093##; s/combined/broker/' \
@@ -111,9 +111,6 @@ for name in server broker controller; do
     sed 's/bootstrap.servers=/voters=1@/' "$config/$name.properties" >"$config/kraft/$name.properties"
 done
 for name in producer consumer; do echo bootstrap.servers=localhost:9092 >"$config/$name.properties"; done
-cp -R --preserve=timestamps "$config" "$image/usr/local/lib/raftsman"
-chmod -R a+w "$config"
-cp -Rp "$config/kraft" "$image/etc/kafka"
 # Scripts for Confluent's image name this file. The settings are in the variables.
 : >"$image/etc/kafka/kafka.properties"
 printf 'root:x:0:0::/root:/bin/sh\nappuser:x:1000:1000::/tmp:/bin/sh\n' >"$image/etc/passwd"

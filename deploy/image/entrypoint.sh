@@ -10,20 +10,12 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
         export KAFKA_LOG_DIRS=$folder/raftsman IMAGE_LOG_DIRS=$folder/raftsman
     fi
 done
-if [ "$1" != link ] && which -- "$1" >/dev/null; then (
-    for name in directories volumes stock; do . /usr/local/lib/raftsman/$name.sh; done
-    hide_stock_files_from_older_script "$@"
-); fi
-# Commands for Strimzi's image have paths relative to /opt/kafka. Changing to it would move a relative data directory.
-for path in /opt/kafka/*; do
-    name=${path##*/}
-    if [ "$PWD" != / ] || [ -e "$name" ] || [ ! -w / ]; then continue; fi
-    case " $*" in
-        *"mkdir $name"* | *"mkdir -p $name"*) ;;
-        *[!/[:alnum:]_.-]"$name"/* | *" ./$name"*) ln -s "$path" / ;;
-    esac
-done
-# The command of Debezium's image.
+case "$*" in *.properties*) . /usr/local/lib/raftsman/stock.sh && provide_stock_files "$@" ;; esac
+# The tools and the command of Debezium's image.
+case " $*" in *[!/[:alnum:]_.-]/kafka/bin/kafka-*) (
+    for name in volumes conventions; do . /usr/local/lib/raftsman/$name.sh; done
+    link_debezium_tools
+) ;; esac
 if [ "$*" = start ] && ! which start >/dev/null; then set -- server; fi
 export PATH="/usr/local/lib/raftsman:$PATH"
 # BusyBox would prefer its own sh and nc to a name without a path. `link` is also a command of Raftsman.

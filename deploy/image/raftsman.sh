@@ -48,6 +48,7 @@ done
 . /usr/local/lib/raftsman/topics.sh
 . /usr/local/lib/raftsman/conventions.sh
 . /usr/local/lib/raftsman/stock.sh
+explain_missing_stock_file
 resolved=$(resolve_file)
 for word; do
     case $word in "$file" | "--config=$file") word=${word%"$file"}$resolved ;; esac
@@ -55,6 +56,7 @@ for word; do
 done
 file=$resolved
 if is_from_earlier_image; then
+    refuse_stock_file_for_other_data
     warn_of_unused_data
     warn_of_unused_volume
     keep_advertising_localhost
@@ -71,7 +73,7 @@ choose_directories
 translate_variables
 keep_advertising_localhost
 if $is_start; then
-    refuse_stock_file_beside_data
+    refuse_stock_file_for_other_data
     warn_of_unused_volume
     track_anonymous_volume
     if [ -n "${KAFKA_CREATE_TOPICS-}" ]; then create_topics & fi
@@ -86,17 +88,22 @@ if comes_from_kafka; then
 fi
 if [ -n "$mounted" ] && [ "$command" != kafka-storage ]; then set -- "$@" "$mounted"; fi
 
-# Files that root made among Kafka's could not be written by Kafka's user on the way back.
-owner=$(owner_of_data)
 if [ "$(id -u)" != 0 ]; then
     case " $* " in *" --check "*) ;; *) require_writable ;; esac
-elif comes_from_kafka && [ "${owner%:*}" != 0 ]; then
+fi
+if $is_start; then
+    if ! comes_from_kafka; then
+        mark_directories
+        case " $* " in *" --check "*) ;; *) store_initial_controllers ;; esac
+    fi
+    mark_stock_directories
+    link_debezium_tools
+fi
+# Files that root made among Kafka's could not be written by Kafka's user on the way back.
+owner=$(owner_of_data)
+if [ "$(id -u)" = 0 ] && comes_from_kafka && [ "${owner%:*}" != 0 ]; then
     # Without namespaces `nsenter` only sets the ids, which need not be in /etc/passwd.
     nsenter -S "${owner%:*}" -G "${owner#*:}" true || fail "cannot become the owner of Kafka's data: $(user_line)"
     run nsenter -S "${owner%:*}" -G "${owner#*:}" -- $program "$@"
-fi
-if $is_start && ! comes_from_kafka; then
-    mark_directories
-    case " $* " in *" --check "*) ;; *) store_initial_controllers ;; esac
 fi
 run $program "$@"

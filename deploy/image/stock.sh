@@ -1,143 +1,102 @@
-# The stock files in /opt/kafka/config, which images before 0.5.0 did not have. For entrypoint.sh and raftsman.sh.
+# The stock properties files that Kafka's images have in /opt/kafka/config. For entrypoint.sh and raftsman.sh.
+# The image must not contain that directory, because users' scripts create it, or write a file there only if it is missing.
 # shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file, and directories.sh sets $directories
-# shellcheck disable=SC2030,SC2031 # leads_to_older_data changes $file only for its own checks
 
-# Unchanged copies of the files in /opt/kafka/config.
-STOCK=/usr/local/lib/raftsman/config
-# Replaces a stock file, with only the lines that the user has added or changed.
-WITHOUT_STOCK=/tmp/raftsman-without-stock.properties
+STOCK_FILES=/usr/local/lib/raftsman/config
+# The paths of a stock file in the images of Apache, Strimzi and Confluent.
+STOCK_PATH='((/opt/kafka/|\./)?config(/kraft)?|/etc/kafka/kraft)/(server|broker|controller)\.properties'
+# A file in the directories of a node that was created from a stock file.
+STOCK_MARK=.stock-settings
 
-# appended_lines STOCK_FILE FILE: prints what follows the stock lines, or nothing if they were changed.
-appended_lines() {
-    [ -f "$1" ] && [ -r "$2" ] &&
-        awk 'NR == FNR { stock[FNR] = $0; next } !(FNR in stock) { print; next } $0 != stock[FNR] { exit }' "$1" "$2"
+# command_text COMMAND...: prints the command or the script of `sh -c`, with continued lines joined and without quotation marks.
+command_text() {
+    printf '%s\n' "$*" | sed -e ':a' -e '/\\$/{N;s/\\\n//;ba' -e '}' | tr -d "\"'\\\\" | tr '\t' ' ' |
+        sed -E '1s#^((/usr)?/bin/)?(ba)?sh( -[eux]+)* -[eux]*c[eux]* ##'
 }
 
-# Whether a file configures a node without further lines.
-is_complete() { [ -n "$(last_value process.roles <"$1")" ] && [ -n "$(last_value controller.listener.names <"$1")" ]; }
-
-leads_to_older_data() (
-    file=$1
-    is_from_earlier_image || predates_conventions 2>/dev/null
-)
-
-# The program recognizes a stock file by this line, and rejects it for a node that was created with other settings.
-stock_header() { head -n 1 "$STOCK/server.properties"; }
-
-# Prints the file to read in place of $file. Scripts for Strimzi's image give paths relative to /opt/kafka.
-resolve_file() {
-    local path="$file" copy="$WITHOUT_STOCK" name="${file##*/}"
-    if [ ! -e "$path" ] && [ -f "/opt/kafka/$path" ]; then path=/opt/kafka/$path; fi
-    case $(cd "$(dirname "$path")" 2>/dev/null && pwd)/$name in
-        *kraft/"$name") name=kraft/$name ;;
-        *config/"$name") ;;
-        *) name='' ;;
-    esac
-    # Before 0.5.0, the files did not exist, so a script could write all of one with >>.
-    if [ -n "$(appended_lines "$STOCK/$name" "$path")" ]; then
-        appended_lines "$STOCK/$name" "$path" >"$copy"
-        if [ "$name" = server.properties ] || is_complete "$copy" || leads_to_older_data "$copy"; then path=$copy; fi
-        # The script may have skipped writing the rest of its file.
-        is_complete "$copy" || { echo && stock_header; } >>"$copy"
-    # Before Kafka 4, this file had no KRaft settings, and a script for ZooKeeper does not override them.
-    elif [ "$name" = server.properties ] && grep -qsxF "$(stock_header)" "$path" &&
-        [ -n "$(file=$path setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
-        { stock_header && echo log.dirs=/tmp/kafka-logs && awk 'NR == FNR { stock[$0]; next } !($0 in stock)' "$STOCK/$name" "$path"; } >"$copy"
-        path=$copy
-    fi
-    echo "$path"
-}
-
-# Whether $file is a stock file, possibly with appended lines.
-is_from_stock() {
-    local stock
-    for stock in "$STOCK/${file##*/}" "$STOCK/kraft/${file##*/}"; do
-        if [ -f "$stock" ] && head -n "$(wc -l <"$stock")" "$file" 2>/dev/null | cmp -s - "$stock"; then return; fi
-    done
-    [ "$file" = "$WITHOUT_STOCK" ]
-}
-
-# Prints the directories on writable volumes whose node has joined a cluster.
-joined_directories() {
-    local kind volume
-    mounts | while read -r kind _ volume; do
-        case $kind$volume/ in rw/proc/* | rw/sys/* | rw/dev/* | ro*) continue ;; esac
-        find "$volume" -maxdepth 4 -name meta.properties -exec grep -l '^raftsman\.joined=true' {} + 2>/dev/null
-    done | sed 's#/meta.properties$##'
-}
-
-# Prints a directory whose node has joined before 0.5.0. The program creates .stock-settings when it starts from a stock file.
-older_directory() {
-    local directory
-    joined_directories | while IFS= read -r directory; do
-        follows_conventions "$directory" || [ -e "$directory/.stock-settings" ] || is_kafkas "$directory" || echo "$directory"
-    done | head -n 1
-}
-
-# script_text COMMAND...: prints the command and the scripts that it names, with continued lines joined and without quotation marks.
-script_text() {
+# only_edits_and_starts TEXT: whether it runs nothing that could create a directory, test for a file or wait for one.
+# Every word counts as a possible command, so that this needs no parser for the shell's syntax.
+only_edits_and_starts() {
     local word
-    {
-        echo "$*"
-        { which -- "$1" && printf '%s\n' "$*" | tr -s " \t;&|\"'" '\n'; } | while IFS= read -r word; do
-            case $word in /proc/* | /dev/* | /sys/*) continue ;; esac
-            if [ -f "$word" ]; then head -c 65536 "$word" 2>/dev/null | tr -d '\0'; fi
-        done
-    } | tr -d "\"'" | sed -e ':a' -e '/\\$/{N;s/\\\n/ /;ba' -e '}'
-}
-
-script_has() { printf '%s\n' "$script" | grep -qE -e "$1"; }
-
-# In Kafka's images, the directory exists, so a script that creates it expects no stock files.
-creates_config_directory() {
-    local directory='/opt/kafka/config(/kraft)?' end=' *([;&|)]|$)'
-    local tested='(/opt/kafka/config[^ ]*|[$]\{?[[:alnum:]_]+\}?(/(server|broker|controller)\.properties)?)( |;|$)'
-    # A source with a dot in its name is probably a file that is linked into the directory.
-    if script_has "(^|[ ;&|(])ln( +-[^ ]+)* +[^ .]+ +$directory$end"; then return; fi
-    script_has "mkdir( +[^ ;&|]+)* +$directory/?( |$end)" && script_has "(\[|test|!) +-[defs] +$tested|cp -n"
-}
-
-# remove_stock_files DIRECTORY ORIGINALS: keeps the user's files and mounts. Prints the files that it removes.
-remove_stock_files() {
-    local original path
-    for original in "$2"/*.properties; do
-        path=$1/${original##*/}
-        mount_of "$path"
-        if [ -n "$volume" ] || [ "$(stat -c %Y "$path")" != "$(stat -c %Y "$original")" ]; then continue; fi
-        cmp -s "$path" "$original" && rm "$path" && echo "$path"
+    if printf '%s\n' "$1" | grep -qE '(^|[;&|({`!]|exec|if|then|else) *([^ ]*=[^ ]* +)*[$][^(]'; then return 1; fi
+    printf '%s\n' "$1" | sed -E 's#(\[|test) +(! +)?-[ef] +[^ ]*/meta\.properties##g; s#cd +/opt/kafka/? *([;&]|$)#;#g' |
+        tr -s ' ;&|()<>`' '\n' | while IFS= read -r word; do
+        case ${word##*/} in kafka-storage | kafka-storage.sh | kafka-server-start | kafka-server-start.sh) continue ;; esac
+        case $word in
+            sed | echo | printf | cat | export | set | exec | if | then | else | fi | ! | true | false) ;;
+            */*) if which -- "$word" >/dev/null || which "/opt/kafka/$word" >/dev/null; then exit 1; fi ;;
+            *) if command -v -- "$word" >/dev/null; then exit 1; fi ;;
+        esac
     done
-    # The directory stays for a script that relies on a Dockerfile or on the working directory to create it.
-    case $PWD/ in "$1"/*) return ;; esac
-    if script_has '(mkdir +|ln +-[^;&|]* |cp +-[a-z]*[rRa][^;&|]* |(\[|test|!) +-d +)(/opt/kafka/config(/kraft)?/?|[$]\{?[[:alnum:]_]+\}?)([ ;&|)]|$)'; then rmdir "$1"; fi
-} 2>/dev/null
-
-# hide_stock_files_from_older_script COMMAND...: such a script may write its own file only if there is none.
-hide_stock_files_from_older_script() {
-    local script reason removed
-    case ${1##*/} in kafka-* | zookeeper-* | raftsman | cub | ub) return ;; esac
-    script=$(script_text "$@")
-    if creates_config_directory; then
-        reason='the script creates their directory'
-    else
-        reason=$(older_directory)
-        [ -n "$reason" ] || return 0
-        reason="the data in $reason is from before 0.5.0"
-    fi
-    removed=$(
-        remove_stock_files /opt/kafka/config/kraft "$STOCK/kraft"
-        remove_stock_files /opt/kafka/config "$STOCK"
-        remove_stock_files /etc/kafka/kraft "$STOCK/kraft"
-    )
-    [ -z "$removed" ] || warn "removed the image's stock files, because $reason. If you need them, copy them from $STOCK"
 }
 
-# A script that writes its file only if there is none may find a stock file. The node must not start without its data.
-refuse_stock_file_beside_data() {
-    local found
-    if ! is_from_stock || any has_data "$directories"; then return; fi
-    # Only a directory that the user has not chosen can be the wrong one.
-    case ${directories%%,*} in "$(new_directory)" | /tmp/kraft-*-logs) ;; *) return 0 ;; esac
-    found=$(joined_directories | head -n 1)
-    [ -z "$found" ] || fail "this node would start empty from the image's stock file, without the data in $found. If a" \
-        "script writes that file only when it is missing, make it write the file always. To start empty, name another directory in log.dirs"
+# stock_file_of TEXT: prints the stock file from which the text starts its only broker.
+stock_file_of() {
+    [ "$(printf '%s\n' "$1" | grep -o kafka-server-start | wc -l)" = 1 ] || return 0
+    printf '%s\n' "$1" | sed -nE "s#.*kafka-server-start(\.sh)? +($STOCK_PATH)([ ;&|)].*)?\$#\2#p"
+}
+
+explain_stock_files() {
+    warn "the image does not contain $1. If your script expects Kafka's stock file there, see \"Scripts that start the broker\"" \
+        "in 'raftsman docs image'"
+}
+
+# provide_stock_files COMMAND...: for a command that cannot start its broker without them. May change the working directory.
+provide_stock_files() {
+    local text path original=$STOCK_FILES target=/opt/kafka/config
+    text=$(command_text "$@")
+    path=$(stock_file_of "$text")
+    if [ -z "$path" ] || ! only_edits_and_starts "$text"; then
+        case $text in *mkdir*) return 0 ;; esac
+        path=$(printf '%s\n' "$text" | grep -oE "(^| )$STOCK_PATH" | head -n 1 | tr -d ' ')
+        if [ -n "$path" ] && [ ! -e "$path" ]; then explain_stock_files "$path"; fi
+        return 0
+    fi
+    case $path in
+        /etc/*) original=$STOCK_FILES/kraft target=/etc/kafka/kraft ;;
+        /*) ;;
+        # The working directory of Strimzi's image.
+        *) if [ "$PWD" = / ] && [ ! -e config ] && [ ! -L config ]; then cd /opt/kafka || return; fi
+            [ "$PWD" = /opt/kafka ] || return 0 ;;
+    esac
+    if [ -e $target ] || [ -L $target ]; then return 0; fi
+    cp -R $original $target || fail "cannot copy the stock files to $target: mount your own file at $path"
+}
+
+is_from_stock() { [ -f "$file" ] && grep -qsxF "$(head -n 1 $STOCK_FILES/server.properties)" "$file"; }
+
+# Prints the file to read in place of $file. Before Kafka 4, config/server.properties had no KRaft settings, so a script for
+# ZooKeeper does not override them. Its node gets only the lines that the script has changed.
+resolve_file() {
+    local original=$STOCK_FILES/server.properties copy=/tmp/raftsman-without-stock.properties
+    if is_from_stock && [ -n "$(setting zookeeper.connect ZOOKEEPER_CONNECT)" ]; then
+        case /$file in */config/server.properties)
+            { head -n 1 $original && echo log.dirs=/tmp/kafka-logs && grep -vxFf $original "$file"; } >$copy
+            echo $copy && return
+        esac
+    fi
+    echo "$file"
+}
+
+explain_missing_stock_file() {
+    if [ ! -e "$file" ] && echo "$file" | grep -qxE "$STOCK_PATH"; then explain_stock_files "$file"; fi
+}
+
+has_stock_mark() { [ -e "$1/$STOCK_MARK" ]; }
+
+# If the mount of a node's own file is missing, the stock file must not make its data available without authentication.
+refuse_stock_file_for_other_data() {
+    local joined
+    if ! is_from_stock || any has_stock_mark "$directories"; then return; fi
+    joined=$(first has_joined "$directories") || return 0
+    fail "$file comes from the image's stock file, but the node in $joined was created with other settings. Mount the" \
+        "node's own file. To use the stock settings instead, create the empty file $joined/$STOCK_MARK"
+}
+
+mark_stock_directories() {
+    local IFS=, directory
+    is_from_stock || return 0
+    for directory in $directories; do
+        has_stock_mark "$directory" || [ ! -d "$directory" ] || (: >>"$directory/$STOCK_MARK") || warn "cannot create $directory/$STOCK_MARK"
+    done
 }

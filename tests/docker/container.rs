@@ -41,6 +41,12 @@ impl Container {
         Container { program, ..self }
     }
 
+    /// Lets this script take the place of Raftsman.
+    pub fn with_script(self, script: &str) -> Container {
+        fs::write(self.directory.path().join("reporter"), script).expect("the program is written");
+        self
+    }
+
     /// Mounts a volume, which is laid out as Docker does, in place of any other at that path. Returns its directory.
     pub fn mount(&mut self, name: &str, path: &str) -> PathBuf {
         let source = self.directory.path().join(format!("volumes/{name}/_data"));

@@ -36,6 +36,26 @@ fn a_new_node_follows_the_variables_at_every_start() {
 
 #[test]
 #[ignore = "needs root"]
+fn debeziums_tools_do_not_take_the_directory_from_the_user() {
+    let tool = "/kafka/bin/kafka-topics.sh";
+    assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", tool, "--list"]), &["words=--list"]);
+    assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", "mkdir", "/kafka"]), &[]);
+
+    let mut container = Container::new();
+    container.mount("data", "/var/lib/raftsman");
+    container.write("/my.properties", "log.dirs=/kafka\n");
+    let started = container.run(ROOT, &[], &["/entrypoint.sh", "server", "/my.properties"]);
+    assert_started(started, &["KAFKA_LOG_DIRS=/var/lib/raftsman"]);
+    assert_started(container.run(ROOT, &[], &[tool, "--list"]), &["words=--list"]);
+
+    let mut container = Container::new();
+    let volume = container.mount("data", "/kafka");
+    assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/kafka"], &SERVER), &[]);
+    assert!(!volume.join("bin").exists());
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_node_that_has_ignored_the_variables_keeps_its_settings_and_its_directory() {
     for (directory, more) in [("/kafka/data/raftsman-1", "A=b"), ("relative", "KAFKA_LOG_DIRS=relative")] {
         let container = Container::new();

@@ -2,151 +2,151 @@
 
 use std::fs;
 
-use raftsman_testkit::raftsman_binary;
+use raftsman_testkit::{raftsman_binary, repository};
 
 use super::container::{Container, JOINED, ROOT, assert_rejected, assert_started};
 
 const FILE: &str = "/opt/kafka/config/server.properties";
+/// Takes the place of Raftsman, and prints the file that it is given.
+const PRINTER: &str = "#!/bin/sh\n[ $1 = kafka-storage ] || cat $2\n";
+const REMEDY: &str = "see \"Scripts that start the broker\"";
 
-/// Has a node's data in its default directory, with these marker files.
-fn container_with_data(marks: &[&str]) -> Container {
-    let mut container = Container::new();
-    let data = container.mount("data", "/var/lib/raftsman");
-    fs::write(data.join("meta.properties"), JOINED).expect("written");
-    for mark in marks {
-        fs::write(data.join(mark), "").expect("written");
-    }
+fn printing_container() -> Container {
+    let container = Container::new().with_script(PRINTER);
+    container.write("/own/server.properties", "own=true\n");
     container
 }
 
+fn run_script(container: &Container, user: &str, script: &str) -> Result<String, String> {
+    container.run(user, &[], &["/entrypoint.sh", "sh", "-ec", script])
+}
+
 #[test]
 #[ignore = "needs root"]
-fn scripts_start_from_the_stock_files_and_find_the_ready_line_on_standard_output() {
+fn a_node_starts_from_each_stock_file_and_prints_the_ready_line_to_standard_output() {
     let kraft = "sed -i s/num.partitions=1/num.partitions=2/ config/kraft/server.properties
         ./bin/kafka-storage.sh format --standalone -t any -c config/kraft/server.properties
-        ./bin/kafka-server-start.sh config/kraft/server.properties";
-    let zookeeper = "for role in server broker controller; do raftsman server --check config/$role.properties; done
-        bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
+        exec ./bin/kafka-server-start.sh config/kraft/server.properties";
+    let zookeeper = "exec bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
         --override broker.id=0 --override listeners=PLAINTEXT://:9092";
-    let appended = "echo broker.id=5 >>/opt/kafka/config/server.properties
-        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
-    // The stock `log.dirs` would override `log.dir`, and is made unusable.
-    let own_directory = "rm -rf /tmp/kraft-combined-logs; touch /tmp/kraft-combined-logs
-        echo log.dir=/tmp/own >>/opt/kafka/config/server.properties
-        /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
-    for (user, start) in [(ROOT, kraft), (ROOT, appended), (ROOT, own_directory), ("1001:0", zookeeper)] {
-        let script = format!(
-            "{start} >/tmp/out &
-            for _ in $(seq 1200); do grep -s is-ready /tmp/out && exit; kill -0 $!; sleep 0.1; done; exit 1"
-        );
+    let apache = &format!("echo num.partitions=2 >>{FILE}; exec /opt/kafka/bin/kafka-server-start.sh {FILE}");
+    let wait = "/entrypoint.sh sh -ec \"$0\" >/tmp/out &
+        for _ in $(seq 1200); do grep -s is-ready /tmp/out && break; kill -0 $!; sleep 0.1; done
+        grep is-ready /tmp/out
+        for role in broker controller; do raftsman server --check --override log.dirs=/tmp/$role /opt/kafka/config/$role.properties; done";
+    for (user, script) in [(ROOT, kraft), (ROOT, apache), ("1001:0", zookeeper)] {
         let container = Container::new().with_program(raftsman_binary());
-        let command = ["/entrypoint.sh", "sh", "-ec", &script];
-        assert_started(container.run(user, &["RAFTSMAN_READY_MESSAGE=is-ready"], &command), &[]);
+        let result = container.run(user, &["RAFTSMAN_READY_MESSAGE=is-ready"], &["sh", "-ec", wait, script]);
+        assert_started(result, &["The settings are valid."]);
     }
 }
 
 #[test]
 #[ignore = "needs root"]
-fn appended_lines_replace_a_stock_file_if_they_are_complete_or_lead_to_older_data() {
-    let stock = "/opt/kafka/config/kraft/server.properties";
-    let own = "/tmp/raftsman-without-stock.properties";
-    for (lines, expected) in
-        [("log.dir=/new", stock), ("log.dir=/old", own), ("process.roles=broker controller.listener.names=C", own)]
-    {
-        let container = Container::new();
-        container.write("/old/meta.properties", JOINED);
-        container.write("/old/.image-rules", "");
-        let script = format!("printf '%s\\n' {lines} >>{stock}; /entrypoint.sh server {stock}");
-        assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &[&format!("words=server {expected}")]);
-    }
-}
-
-#[test]
-#[ignore = "needs root"]
-fn an_older_script_never_starts_empty_from_a_stock_file() {
-    let mut container = Container::new();
-    container.mount("own", "/var/lib/raftsman");
-    let data = container.mount("kafka", "/old").join("kafka/logs");
-    fs::create_dir_all(&data).unwrap();
-    fs::write(data.join("meta.properties"), JOINED).unwrap();
-    let run = |script: &str| container.run(ROOT, &[], &["sh", "-ec", &format!("cd /opt/kafka/config; {script}")]);
-    let start = "/entrypoint.sh server server.properties";
-    for before in ["true", "echo num.partitions=2 >>server.properties"] {
-        assert_rejected(run(&format!("{before}; {start}")), "without the data in /old/kafka/logs");
-    }
-    let appended = run(&format!("echo log.dir=/old/kafka/logs >>server.properties; {start}"));
-    assert_started(appended, &["words=server /tmp/raftsman-without-stock.properties"]);
-}
-
-#[test]
-#[ignore = "needs root"]
-fn the_script_of_an_older_node_finds_no_stock_files() {
-    for (user, setup) in [
-        (ROOT, "[ -f $d/server.properties ] || { mkdir $d; cp /own/* $d; }"),
-        (ROOT, "ln -sfn /own $d"),
-        (ROOT, "[ -d $d ] || cp -r /own $d"),
-        (ROOT, "mkdir /tmp/logs; cat /own/server.properties >>$d/server.properties"),
-        ("1001:0", "[ -f $d/server.properties ] || cp /own/* $d"),
+fn a_script_that_only_edits_and_starts_gets_the_stock_files_also_after_a_restart() {
+    for (script, path) in [
+        ("echo 'a=b' >>PATH", "./config/server.properties"),
+        ("cd /opt/kafka && sed -i \"s|^num.partitions=.*|a=${A:-b}|\" PATH", "config/kraft/server.properties"),
+        ("cat >>PATH <<EOF\na=b\nEOF\nexport ID=$(kafka-storage random-uuid)", "/etc/kafka/kraft/server.properties"),
+        ("if [ ! -f /data/meta.properties ]; then printf 'a=b\\n' >>PATH; fi", FILE),
     ] {
-        let container = container_with_data(&[".image-rules"]);
-        container.write("/own/server.properties", "own=true\n");
-        let script = format!("d=/opt/kafka/config; {setup}; cat {FILE}");
-        assert_started(container.run(user, &[], &["/entrypoint.sh", "sh", "-ec", &script]), &["own=true"]);
-    }
-}
-
-#[test]
-#[ignore = "needs root"]
-fn only_a_script_that_creates_their_directory_finds_no_stock_files_on_a_newer_node() {
-    for (directory, expected) in [("'/opt/kafka/config'", "own=true"), ("/opt/kafka/config/certs", "node.id=1")] {
-        let script = format!("[ -f {FILE} ] || {{ mkdir -p /tmp/a {directory}; echo own=true >{FILE}; }}\ncat {FILE}");
-        for command in
-            [&["/entrypoint.sh", "sh", "-ec", &script][..], &["/entrypoint.sh", "sh", "-c", "true; sh /start.sh"]]
-        {
-            let container = container_with_data(&[".image-rules", ".image-rules-2"]);
-            container.write("/start.sh", &script);
-            assert_started(container.run(ROOT, &[], command), &[expected]);
+        let script = format!("{script}\nkafka-server-start.sh \\\n  PATH").replace("PATH", path);
+        let container = printing_container();
+        for _ in 0..2 {
+            assert_started(run_script(&container, "1001:0", &script), &["node.id=1", "a=b"]);
         }
     }
 }
 
 #[test]
 #[ignore = "needs root"]
-fn scripts_for_kafkas_images_keep_the_stock_files() {
+fn a_script_that_provides_its_own_file_finds_no_stock_files() {
+    let write = format!("[ -f {FILE} ] || {{ mkdir $DIRECTORY; cp /own/* $DIRECTORY; }}");
     for setup in [
-        "mkdir -p /opt/kafka/config; [ -f $HOME/meta.properties ] || echo format",
-        "ln -sf /tmp/client.properties /opt/kafka/config",
-        "ln -s /opt/kafka/config /settings",
+        &write,
+        "ln -sfn /own $DIRECTORY",
+        "[ -d $DIRECTORY ] || cp -r /own $DIRECTORY",
+        "A='b c' \"mkdir\" $DIRECTORY; cat /own/server.properties >>$DIRECTORY/server.properties",
+        "$LINK /own $DIRECTORY",
+        "if $LINK /own $DIRECTORY; then echo linked; fi",
+        ". /setup",
+        "sh /setup",
+        "/setup",
     ] {
-        let script = format!("{setup}; cat {FILE}");
-        assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", "sh", "-ec", &script]), &["node.id=1"]);
+        let script = format!("{setup}; kafka-server-start.sh {FILE}");
+        for entrypoint in ["/entrypoint.sh", "env"] {
+            let container = printing_container();
+            container.write("/setup", &format!("#!/bin/sh\n{write}\n"));
+            container.run(ROOT, &[], &["chmod", "+x", "/setup"]).unwrap();
+            let variables = ["DIRECTORY=/opt/kafka/config", "LINK=ln -s"];
+            let printed =
+                assert_started(container.run(ROOT, &variables, &[entrypoint, "sh", "-ec", &script]), &["own=true"]);
+            assert!(!printed.contains("node.id"), "{script}: {printed}");
+        }
     }
 }
 
 #[test]
 #[ignore = "needs root"]
-fn the_entrypoint_removes_no_file_of_the_user() {
-    let mut container = container_with_data(&[]);
-    container.write(FILE, "own=true\n");
-    let mounted = container.mount("kraft", "/opt/kafka/config/kraft").join("server.properties");
-    let original = container.path("/usr/local/lib/raftsman/config/kraft/server.properties");
-    fs::hard_link(original, &mounted).unwrap();
-    let listed = container.run(ROOT, &[], &["/entrypoint.sh", "find", "/opt/kafka/config", "-type", "f"]);
-    let printed = assert_started(listed, &[FILE, "/opt/kafka/config/kraft/server.properties"]);
-    assert!(!printed.contains("broker.properties"), "{printed}");
+fn a_script_that_waits_for_its_file_or_has_an_alternative_finds_no_stock_files() {
+    let start = "kafka-server-start.sh";
+    for script in [
+        format!("{start} {FILE} || {start} /own/server.properties"),
+        format!("file=/own/server.properties; if [ -f {FILE} ]; then file={FILE}; fi; {start} $file"),
+        format!("if test -f {FILE}; then {start} {FILE}; else cat /own/server.properties; fi"),
+        format!("sleep 0; {start} {FILE} || cat /own/server.properties"),
+    ] {
+        let container = printing_container();
+        assert_started(run_script(&container, ROOT, &script), &["own=true"]);
+        assert!(!container.path("/opt/kafka/config").exists(), "{script}");
+    }
 }
 
 #[test]
 #[ignore = "needs root"]
-fn an_older_node_does_not_start_from_a_stock_file_if_its_script_bypasses_the_entrypoint() {
-    for (edit, start) in [
-        ("sed -i s/=168/=1/", "raftsman server"),
-        ("sed -i s/=168/=1/", "kafka-server-start.sh"),
-        ("echo num.partitions=3 >>", "kafka-server-start.sh"),
-        ("sed -i '2a zookeeper.connect=zookeeper:2181'", "kafka-server-start.sh"),
-    ] {
-        let container = container_with_data(&[".image-rules"]).with_program(raftsman_binary());
-        let script = format!("{edit} {FILE}; timeout 60 {start} {FILE}");
-        assert_rejected(container.run(ROOT, &[], &["sh", "-ec", &script]), "was created with other settings");
+fn a_mounted_directory_is_left_alone() {
+    for (directory, path) in [("/opt/kafka/config", FILE), ("/config", "config/server.properties")] {
+        let mut container = printing_container();
+        let volume = container.mount("config", directory);
+        let script = format!("echo own=true >>{path}; kafka-server-start.sh {path}");
+        assert_eq!(run_script(&container, ROOT, &script).unwrap(), "own=true\n");
+        assert_eq!(fs::read_dir(volume).unwrap().count(), 1);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn other_scripts_are_told_the_remedy_and_it_keeps_their_own_files() {
+    let container = printing_container();
+    let edit = format!("sleep 0; sed -i s/=168/=1/ {FILE}; kafka-server-start.sh {FILE}");
+    assert_rejected(run_script(&container, ROOT, &edit), REMEDY);
+    assert_rejected(container.run(ROOT, &[], &["kafka-server-start.sh", FILE]), REMEDY);
+
+    container.write("/opt/kafka/config/broker.properties", "own=true\n");
+    let manual = fs::read_to_string(repository().join("docs/image.md")).unwrap();
+    let remedy = manual.lines().find(|line| line.contains("cp -Rn")).unwrap();
+    let script = format!("{remedy}; {edit}; cat /opt/kafka/config/broker.properties");
+    for _ in 0..2 {
+        assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &["log.retention.hours=1", "own=true"]);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn only_a_node_that_was_created_from_a_stock_file_restarts_from_one() {
+    for (is_from_stock, marks) in [(true, &[][..]), (false, &[]), (false, &[".image-rules", ".image-rules-2"])] {
+        let mut container = printing_container();
+        let data = container.mount("data", "/var/lib/raftsman");
+        let start = || container.run(ROOT, &[], &["/entrypoint.sh", "kafka-server-start.sh", FILE]);
+        if is_from_stock {
+            assert_started(start(), &["node.id=1"]);
+        }
+        fs::write(data.join("meta.properties"), JOINED).unwrap();
+        marks.iter().for_each(|mark| fs::write(data.join(mark), "").unwrap());
+        if !is_from_stock {
+            assert_rejected(start(), "create the empty file /var/lib/raftsman/.stock-settings");
+            fs::write(data.join(".stock-settings"), "").unwrap();
+        }
+        assert_started(start(), &["node.id=1"]);
     }
 }

@@ -27,7 +27,6 @@ mod server;
 mod server_process;
 mod skip_corrupt;
 mod status_line;
-mod stock_file;
 mod storage;
 mod takeover;
 mod topics;

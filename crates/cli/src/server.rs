@@ -13,8 +13,6 @@ use raftsman_tools::output::{complain, say};
 use raftsman_tools::signals::{self, EndSignals};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::stock_file::StockFile;
-
 /// `raftsman server`.
 #[derive(Debug, Args)]
 pub struct ServerArguments {
@@ -70,15 +68,6 @@ fn load(arguments: &ServerArguments) -> Result<(ServerConfig, Vec<Warning>), Fai
     Ok(ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment())?)
 }
 
-fn checked_stock_file<'a>(
-    arguments: &'a ServerArguments,
-    config: &ServerConfig,
-) -> Result<Option<StockFile<'a>>, Failure> {
-    let stock_file = StockFile::detect(arguments.properties.as_deref(), config.directories());
-    stock_file.as_ref().map_or(Ok(()), StockFile::check)?;
-    Ok(stock_file)
-}
-
 /// Fails if the settings would keep the node from starting on any machine. Must not be called in an asynchronous runtime.
 pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
     let (config, mut warnings) = load(arguments)?;
@@ -89,7 +78,6 @@ pub fn validate(arguments: &ServerArguments) -> Result<Vec<Warning>, Failure> {
 /// Like [`validate`], for this machine.
 fn validate_here(arguments: &ServerArguments) -> Result<MachineCheck, Failure> {
     let (config, mut warnings) = load(arguments)?;
-    checked_stock_file(arguments, &config)?;
     let found = raftsman_server::check_machine(&config).map_err(|error| Failure::Message(error.to_string()))?;
     warnings.extend(found.warnings);
     Ok(MachineCheck { warnings, omission: found.omission })
@@ -99,17 +87,13 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     raftsman_net::listener::inherit_sockets().map_err(Failure::system("cannot use the inherited sockets"))?;
     let (config, warnings) = load(arguments)?;
     print_warnings(&warnings);
-    let stock_file = checked_stock_file(arguments, &config)?;
     let runtime = current_thread().build().map_err(Failure::system("cannot start a runtime"))?;
     // During startup a signal ends the process immediately, because a takeover may wait for hours.
     signals::install()?;
     // Operators send SIGQUIT to Kafka for a thread dump, and expect the node to keep running.
     let quit = block_on(&runtime, async { signal(SignalKind::quit()) });
     let quit = quit.map_err(Failure::system("cannot handle signals"))?;
-    // Startup can join a cluster, and it creates the directories that are missing.
-    stock_file.iter().for_each(StockFile::mark_directories);
     let node = Server::start(config, None).map_err(|error| Failure::Message(error.to_string()))?;
-    stock_file.iter().for_each(StockFile::mark_directories);
     let end = block_on(&runtime, wait_for_end(&node, quit))?;
     match end {
         End::Signal(name) => {
