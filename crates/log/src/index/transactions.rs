@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerId};
 
-use crate::atomic_file::{read_rebuildable, remove_if_exists};
+use crate::atomic_file::{read_rebuildable, remove_if_exists, write_renamed};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode, read_full_at};
 use crate::producer::TransactionSeal;
@@ -258,6 +258,22 @@ impl TransactionIndex {
         file.write_all_at(&bytes, position).context("write", &path)?;
         file.set_length(position + bytes.len() as u64).context("truncate", &path)?;
         self.mark_pending_written();
+        Ok(())
+    }
+
+    /// Replaces the entries with rebuilt ones, and the file atomically.
+    pub(crate) fn replace(
+        &mut self,
+        storage: &LogStorage,
+        base_offset: Offset,
+        entries: Vec<AbortedTransaction>,
+    ) -> Result<(), StorageError> {
+        let path = TransactionIndex::path(storage, base_offset);
+        match entries.is_empty() {
+            true => remove_if_exists(&*storage.fs, &path)?,
+            false => write_renamed(&*storage.fs, &path, &encode(&entries), true)?,
+        }
+        *self = TransactionIndex::written(entries);
         Ok(())
     }
 

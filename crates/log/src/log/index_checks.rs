@@ -121,12 +121,15 @@ impl Log {
 
     /// Marks an index for a rebuild. If the batches are corrupt, the index is kept until they are repaired.
     fn distrust_transaction_index(&mut self, i: usize) -> Result<(), StorageError> {
-        let end = self.end_of_segment(i);
+        let (end, is_sealed) = (self.end_of_segment(i), i + 1 < self.segments.len());
         let segment = &mut self.segments[i];
         match segment.check_batches(&self.storage, end) {
             Ok(_) if !segment.is_incomplete => {
                 tracing::info!(segment = %segment.path(&self.storage).display(), "rebuilding an index of aborted transactions that no producer snapshot confirms");
-                return segment.discard_transaction_index(&self.storage);
+                return match is_sealed {
+                    true => segment.invalidate_transaction_index(&self.storage),
+                    false => segment.discard_transaction_index(&self.storage),
+                };
             }
             Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => return Err(error),
             _ => segment.is_incomplete = true,

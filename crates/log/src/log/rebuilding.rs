@@ -7,10 +7,8 @@ use super::Log;
 use super::partition_files::{
     list_snapshots, load_snapshot, read_snapshot, read_topic_id, topic_id_path, write_topic_id,
 };
-use crate::atomic_file::remove_if_exists;
 use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{LogError, ReadError, StorageError};
-use crate::index::TransactionIndex;
 use crate::producer::{ProducerState, WriteTimes};
 
 impl Log {
@@ -152,8 +150,8 @@ impl Log {
             self.replay_segment(replayed, from, times, &mut aborted)?;
         }
         if self.has_corrupt_transaction_index(i)? {
-            remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;
-            self.segments[i].transactions = TransactionIndex::of(aborted);
+            let segment = &mut self.segments[i];
+            segment.transactions.replace(&self.storage, segment.base_offset, aborted)?;
         }
         match self.segments.get(i + 1) {
             Some(next) => self.seal_found_transactions(i, next.base_offset),

@@ -180,7 +180,7 @@ impl Log {
             storage.sync_directory()?;
             segment.is_before_gap = std::mem::take(&mut old.is_before_gap);
             match rebuilds_transactions {
-                true => segment.discard_transaction_index(&storage)?,
+                true => segment.invalidate_transaction_index(&storage)?,
                 false => segment.transactions = std::mem::take(&mut old.transactions),
             }
             segment.seal(&storage, true)?;

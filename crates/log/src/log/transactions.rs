@@ -265,10 +265,10 @@ impl Log {
                 has_missed_batches = true;
                 self.pass_incomplete_segment(i, aborted)?;
             } else if std::mem::take(&mut self.segments[i].needs_transaction_index) {
-                self.segments[i].transactions = TransactionIndex::of(aborted);
                 match bases.get(i + 1) {
                     Some(end) => {
                         self.check_index_after(i)?;
+                        self.segments[i].transactions.replace(&self.storage, bases[i], aborted)?;
                         match self.seal_rebuilt_index(i, *end)? {
                             Some(snapshot) if first_snapshot.is_none() => {
                                 first_snapshot = Some((*end, snapshot, self.names_changed));
@@ -279,7 +279,10 @@ impl Log {
                     }
                     // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
                     // index, so remove it. Closing the log writes a new one.
-                    None => remove_snapshot(&self.storage, self.log_end_offset)?,
+                    None => {
+                        self.segments[i].transactions = TransactionIndex::of(aborted);
+                        remove_snapshot(&self.storage, self.log_end_offset)?;
+                    }
                 }
             } else if has_missed_batches {
                 has_missed_batches = !self.adopt_snapshot_after(i)?;

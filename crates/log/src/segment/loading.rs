@@ -4,7 +4,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, NO_TIMESTAMP
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::{LOOKUP_BLOCK_BYTES, MAX_PENDING_ENTRIES, Segment, WALK_BLOCK_BYTES};
-use crate::atomic_file::remove_if_exists;
+use crate::atomic_file::{remove_if_exists, write_renamed};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode};
 use crate::index::{OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
@@ -27,6 +27,8 @@ impl Segment {
         let mut segment = Segment::new(storage, base_offset, size, now);
         match TransactionIndex::load(storage, base_offset)? {
             Some(transactions) => segment.transactions = transactions,
+            // The corrupt file stays until the rebuild replaces it, as after `invalidate_transaction_index`.
+            None if is_sealed && size > 0 => segment.needs_transaction_index = true,
             None => segment.discard_transaction_index(storage)?,
         }
         let indexes = (
@@ -88,6 +90,15 @@ impl Segment {
     /// Removes the index of aborted transactions and marks it for rebuilding from the batches.
     pub(crate) fn discard_transaction_index(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
         remove_if_exists(&*storage.fs, &TransactionIndex::path(storage, self.base_offset))?;
+        self.transactions = TransactionIndex::default();
+        self.needs_transaction_index = true;
+        Ok(())
+    }
+
+    /// Marks a sealed segment's index of aborted transactions for rebuilding, and leaves an invalid file until then.
+    /// After an interruption, a missing file could mean that Kafka wrote the segment and aborted nothing in it.
+    pub(crate) fn invalidate_transaction_index(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
+        write_renamed(&*storage.fs, &TransactionIndex::path(storage, self.base_offset), &[0], true)?;
         self.transactions = TransactionIndex::default();
         self.needs_transaction_index = true;
         Ok(())

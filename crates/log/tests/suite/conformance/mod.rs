@@ -35,6 +35,7 @@ mod producers;
 mod read_errors;
 mod real_files;
 mod rebuilding;
+mod rebuilt_transactions;
 mod repair;
 mod repaired_producers;
 mod replicas;
