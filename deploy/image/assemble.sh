@@ -94,11 +94,14 @@ for name in etc/confluent/docker/bash-config etc/confluent/docker/configure etc/
 done
 
 # Any user id may write here, as in Kafka's images and on OpenShift.
-for name in var/lib/raftsman tmp etc/kafka etc/kafka/secrets home/appuser opt/kafka opt/bitnami/kafka/config usr/sbin run; do
+for name in var/lib/raftsman tmp etc/kafka etc/kafka/secrets home/appuser opt/bitnami/kafka/config usr/sbin run; do
     mkdir -p "$image/$name"
     chmod 1777 "$image/$name"
 done
-# stock.sh installs these files. They have the lines that scripts replace with sed. Those in kraft/ have a static quorum, as in Kafka 3.
+# Without the sticky bit, because fs.protected_regular would keep root from editing a file that is mounted here.
+chmod 777 "$image/opt/kafka"
+program "$here/install-stock-files.sh" usr/local/bin/install-stock-files
+# The stock files have the lines that scripts replace with sed. Those in kraft/ have a static quorum, as in Kafka 3.
 config=$image/usr/local/lib/raftsman/config
 mkdir -p "$config/kraft"
 tr -d '\r' <"$here/server.properties" >"$config/server.properties"

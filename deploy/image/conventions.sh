@@ -1,5 +1,5 @@
-# Debezium's variables and tools, Bitnami's initial controllers and the REST listener of confluent-local. For raftsman.sh.
-# shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file and $program, directories.sh sets $directories, and volumes.sh sets $volume
+# Debezium's variables, Bitnami's initial controllers and the REST listener of confluent-local. For raftsman.sh.
+# shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file and $program, and directories.sh sets $directories
 
 # The variables that images before 0.5.0 ignored.
 CONVENTIONS='^(NODE_ID|BROKER_ID|NODE_ROLE|ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS|KAFKA_INITIAL_CONTROLLERS|KAFKA_REST_LISTENERS)$'
@@ -72,13 +72,6 @@ debezium_variables() {
         :*PLAINTEXT://0.0.0.0:*) fallback advertised.host.name "$(hostname)" ;;
     esac
     KAFKA_CREATE_TOPICS=${KAFKA_CREATE_TOPICS:-${CREATE_TOPICS-}}
-}
-
-# The image must not contain /kafka, because users create it, or use it as a log directory only if it is a volume.
-link_debezium_tools() {
-    mount_of /kafka
-    if [ -n "$volume" ] || [ -e /kafka/bin ] || [ ! -w / ]; then return; fi
-    { mkdir -p /kafka && ln -s /opt/kafka/bin /kafka/bin; } 2>/dev/null || warn "cannot create /kafka/bin: use /opt/kafka/bin"
 }
 
 bitnami_quorum() {

@@ -10,12 +10,16 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
         export KAFKA_LOG_DIRS=$folder/raftsman IMAGE_LOG_DIRS=$folder/raftsman
     fi
 done
-case "$*" in *.properties*) . /usr/local/lib/raftsman/stock.sh && provide_stock_files "$@" ;; esac
-# The tools and the command of Debezium's image.
-case " $*" in *[!/[:alnum:]_.-]/kafka/bin/kafka-*) (
-    for name in volumes conventions; do . /usr/local/lib/raftsman/$name.sh; done
-    link_debezium_tools
+case "$*" in *.properties* | *.sh*) . /usr/local/lib/raftsman/stock.sh && provide_stock_files "$@" ;; esac
+# Debezium's image has the tools in /kafka/bin. This image must not contain /kafka, because users' scripts create it or test for it.
+case "${NODE_ROLE:+debezium}${ZOOKEEPER_CONNECT:+debezium}: $*" in *debezium:\ server | *:\ start | *[!/[:alnum:]_.-]/kafka/bin/kafka-*) (
+    . /usr/local/lib/raftsman/volumes.sh
+    mount_of /kafka
+    # shellcheck disable=SC2154 # mount_of sets $volume
+    if [ -n "$volume" ] || [ -e /kafka/bin ] || [ ! -w / ]; then exit; fi
+    { mkdir -p /kafka && ln -s /opt/kafka/bin /kafka/bin; } 2>/dev/null || warn "cannot create /kafka/bin: use /opt/kafka/bin"
 ) ;; esac
+# The command of Debezium's image.
 if [ "$*" = start ] && ! which start >/dev/null; then set -- server; fi
 export PATH="/usr/local/lib/raftsman:$PATH"
 # BusyBox would prefer its own sh and nc to a name without a path. `link` is also a command of Raftsman.

@@ -48,7 +48,9 @@ done
 . /usr/local/lib/raftsman/topics.sh
 . /usr/local/lib/raftsman/conventions.sh
 . /usr/local/lib/raftsman/stock.sh
-explain_missing_stock_file
+explain_missing_file "$file"
+# shellcheck disable=SC2034 # for stock.sh
+if is_from_stock; then is_stock=true; else is_stock=false; fi
 resolved=$(resolve_file)
 for word; do
     case $word in "$file" | "--config=$file") word=${word%"$file"}$resolved ;; esac
@@ -92,12 +94,11 @@ if [ "$(id -u)" != 0 ]; then
     case " $* " in *" --check "*) ;; *) require_writable ;; esac
 fi
 if $is_start; then
-    if ! comes_from_kafka; then
-        mark_directories
-        case " $* " in *" --check "*) ;; *) store_initial_controllers ;; esac
-    fi
-    mark_stock_directories
-    link_debezium_tools
+    comes_from_kafka || mark_directories
+    case " $* " in
+        *" --check "*) ;;
+        *) update_stock_marks && if ! comes_from_kafka; then store_initial_controllers; fi ;;
+    esac
 fi
 # Files that root made among Kafka's could not be written by Kafka's user on the way back.
 owner=$(owner_of_data)

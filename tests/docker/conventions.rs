@@ -46,11 +46,13 @@ fn debeziums_tools_do_not_take_the_directory_from_the_user() {
     container.write("/my.properties", "log.dirs=/kafka\n");
     let started = container.run(ROOT, &[], &["/entrypoint.sh", "server", "/my.properties"]);
     assert_started(started, &["KAFKA_LOG_DIRS=/var/lib/raftsman"]);
+    assert!(!container.path("/kafka").exists());
+    assert_started(container.run(ROOT, &["NODE_ROLE=combined"], &SERVER), &[]);
     assert_started(container.run(ROOT, &[], &[tool, "--list"]), &["words=--list"]);
 
     let mut container = Container::new();
     let volume = container.mount("data", "/kafka");
-    assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/kafka"], &SERVER), &[]);
+    assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/kafka", "NODE_ROLE=combined"], &SERVER), &[]);
     assert!(!volume.join("bin").exists());
 }
 

@@ -2,14 +2,14 @@
 
 use std::fs;
 
-use raftsman_testkit::{raftsman_binary, repository};
+use raftsman_testkit::raftsman_binary;
 
 use super::container::{Container, JOINED, ROOT, assert_rejected, assert_started};
 
 const FILE: &str = "/opt/kafka/config/server.properties";
 /// Takes the place of Raftsman, and prints the file that it is given.
 const PRINTER: &str = "#!/bin/sh\n[ $1 = kafka-storage ] || cat $2\n";
-const REMEDY: &str = "see \"Scripts that start the broker\"";
+const REMEDY: &str = "begin it with 'install-stock-files /opt/kafka/config'";
 
 fn printing_container() -> Container {
     let container = Container::new().with_script(PRINTER);
@@ -46,6 +46,8 @@ fn a_node_starts_from_each_stock_file_and_prints_the_ready_line_to_standard_outp
 fn a_script_that_only_edits_and_starts_gets_the_stock_files_also_after_a_restart() {
     for (script, path) in [
         ("echo 'a=b' >>PATH", "./config/server.properties"),
+        ("echo 'a=b' >>config/server.properties; echo Starting in KRaft mode", FILE),
+        ("export B=a=b; sed -i \"s|^num.partitions=1|$B|\" PATH", FILE),
         ("cd /opt/kafka && sed -i \"s|^num.partitions=.*|a=${A:-b}|\" PATH", "config/kraft/server.properties"),
         ("cat >>PATH <<EOF\na=b\nEOF\nexport ID=$(kafka-storage random-uuid)", "/etc/kafka/kraft/server.properties"),
         ("if [ ! -f /data/meta.properties ]; then printf 'a=b\\n' >>PATH; fi", FILE),
@@ -72,13 +74,14 @@ fn a_script_that_provides_its_own_file_finds_no_stock_files() {
         ". /setup",
         "sh /setup",
         "/setup",
+        "echo /own | $PIPE",
     ] {
         let script = format!("{setup}; kafka-server-start.sh {FILE}");
         for entrypoint in ["/entrypoint.sh", "env"] {
             let container = printing_container();
             container.write("/setup", &format!("#!/bin/sh\n{write}\n"));
             container.run(ROOT, &[], &["chmod", "+x", "/setup"]).unwrap();
-            let variables = ["DIRECTORY=/opt/kafka/config", "LINK=ln -s"];
+            let variables = ["DIRECTORY=/opt/kafka/config", "LINK=ln -s", "PIPE=/setup"];
             let printed =
                 assert_started(container.run(ROOT, &variables, &[entrypoint, "sh", "-ec", &script]), &["own=true"]);
             assert!(!printed.contains("node.id"), "{script}: {printed}");
@@ -116,37 +119,52 @@ fn a_mounted_directory_is_left_alone() {
 
 #[test]
 #[ignore = "needs root"]
-fn other_scripts_are_told_the_remedy_and_it_keeps_their_own_files() {
+fn other_scripts_are_told_the_remedy_and_start_no_broker_without_their_edits() {
     let container = printing_container();
-    let edit = format!("sleep 0; sed -i s/=168/=1/ {FILE}; kafka-server-start.sh {FILE}");
-    assert_rejected(run_script(&container, ROOT, &edit), REMEDY);
+    let start = format!("kafka-server-start.sh {FILE}");
+    container.write("/start.sh", &format!("set -e\nsed -i s/=168/=1/ \"{FILE}\"\n{start}\n"));
+    for script in [
+        "sh /start.sh".to_owned(),
+        format!("mkdir -p /tmp/data && sed -i s/=168/=1/ {FILE} && {start}"),
+        format!("file={FILE}; sed -i s/=168/=1/ $file && kafka-server-start.sh $file"),
+        format!("sed -i s/=168/=1/ $KAFKA_HOME/config/server.properties; {start}"),
+        format!("sed -i 's|^#listeners=PLAINTEXT|listeners=SSL|' {FILE}; {start}"),
+    ] {
+        assert_rejected(container.run(ROOT, &[], &["/entrypoint.sh", "sh", "-c", &script]), REMEDY);
+    }
     assert_rejected(container.run(ROOT, &[], &["kafka-server-start.sh", FILE]), REMEDY);
+}
 
-    container.write("/opt/kafka/config/broker.properties", "own=true\n");
-    let manual = fs::read_to_string(repository().join("docs/image.md")).unwrap();
-    let remedy = manual.lines().find(|line| line.contains("cp -Rn")).unwrap();
-    let script = format!("{remedy}; {edit}; cat /opt/kafka/config/broker.properties");
+#[test]
+#[ignore = "needs root"]
+fn installing_the_stock_files_keeps_the_users_files() {
+    let container = printing_container();
+    container.write(FILE, "own=true\n");
+    container.write("/opt/kafka/config/kraft/jaas.conf", "");
+    let script = "install-stock-files; install-stock-files /etc/kafka/kraft; cd /opt/kafka/config
+        cat server.properties broker.properties; cmp kraft/server.properties /etc/kafka/kraft/server.properties";
     for _ in 0..2 {
-        assert_started(container.run(ROOT, &[], &["sh", "-ec", &script]), &["log.retention.hours=1", "own=true"]);
+        assert_started(container.run(ROOT, &[], &["sh", "-ec", script]), &["own=true", "node.id=2"]);
     }
 }
 
 #[test]
 #[ignore = "needs root"]
-fn only_a_node_that_was_created_from_a_stock_file_restarts_from_one() {
-    for (is_from_stock, marks) in [(true, &[][..]), (false, &[]), (false, &[".image-rules", ".image-rules-2"])] {
+fn a_node_restarts_from_a_stock_file_only_if_it_has_last_run_with_one() {
+    let stock = "install-stock-files; kafka-server-start.sh /opt/kafka/config/server.properties";
+    let own = "kafka-server-start.sh /own/server.properties";
+    let mounted_copy = "install-stock-files /mounted; kafka-server-start.sh /mounted/server.properties";
+    for earlier in [&[stock][..], &[], &[own], &[stock, own], &[mounted_copy]] {
         let mut container = printing_container();
         let data = container.mount("data", "/var/lib/raftsman");
-        let start = || container.run(ROOT, &[], &["/entrypoint.sh", "kafka-server-start.sh", FILE]);
-        if is_from_stock {
-            assert_started(start(), &["node.id=1"]);
-        }
+        container.mount("copy", "/mounted");
+        earlier.iter().for_each(|script| drop(assert_started(run_script(&container, ROOT, script), &[])));
         fs::write(data.join("meta.properties"), JOINED).unwrap();
-        marks.iter().for_each(|mark| fs::write(data.join(mark), "").unwrap());
-        if !is_from_stock {
-            assert_rejected(start(), "create the empty file /var/lib/raftsman/.stock-settings");
+        if earlier != [stock] {
+            let remedy = "create the empty file /var/lib/raftsman/.stock-settings";
+            assert_rejected(run_script(&container, ROOT, stock), remedy);
             fs::write(data.join(".stock-settings"), "").unwrap();
         }
-        assert_started(start(), &["node.id=1"]);
+        assert_started(run_script(&container, ROOT, stock), &["node.id=1"]);
     }
 }
