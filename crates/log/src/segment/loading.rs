@@ -25,12 +25,7 @@ impl Segment {
     ) -> Result<(Segment, WalkEnd, Offset), StorageError> {
         let is_sealed = known.end_is_certain;
         let mut segment = Segment::new(storage, base_offset, size, now);
-        match TransactionIndex::load(storage, base_offset)? {
-            Some(transactions) => segment.transactions = transactions,
-            // The corrupt file stays until the rebuild replaces it, as after `invalidate_transaction_index`.
-            None if is_sealed && size > 0 => segment.needs_transaction_index = true,
-            None => segment.discard_transaction_index(storage)?,
-        }
+        segment.load_transaction_index(storage, is_sealed)?;
         let indexes = (
             SparseIndex::<OffsetEntry>::load(storage, base_offset)?,
             SparseIndex::<TimeEntry>::load(storage, base_offset)?,
@@ -85,6 +80,16 @@ impl Segment {
             return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         }
         Ok((segment, end, next_offset))
+    }
+
+    fn load_transaction_index(&mut self, storage: &LogStorage, is_sealed: bool) -> Result<(), StorageError> {
+        match TransactionIndex::load(storage, self.base_offset)? {
+            Some(transactions) => self.transactions = transactions,
+            // The corrupt file stays until the rebuild replaces it, as after `invalidate_transaction_index`.
+            None if is_sealed && self.size > 0 => self.needs_transaction_index = true,
+            None => self.discard_transaction_index(storage)?,
+        }
+        Ok(())
     }
 
     /// Removes the index of aborted transactions and marks it for rebuilding from the batches.
