@@ -164,6 +164,8 @@ impl SegmentLoader<'_> {
         segment.seal(self.storage, false)?;
         match TransactionIndex::load(self.storage, segment.base_offset)? {
             Some(transactions) if end <= self.recovery_point => segment.transactions = transactions,
+            // The corrupt file stays until the repair, as after `invalidate_transaction_index`.
+            None if end <= self.recovery_point => segment.needs_transaction_index = true,
             _ => segment.discard_transaction_index(self.storage)?,
         }
         segment.size = length;
@@ -289,7 +291,11 @@ impl SegmentLoader<'_> {
             segment.seal(self.storage, false)?;
             loaded.side_files.extend(segment.index_paths(self.storage));
         }
-        segment.discard_transaction_index(self.storage)?;
+        // The next recovery may not scan a flushed segment again.
+        match whole && is_transactional && next_base.is_some_and(|next| next <= self.recovery_point) {
+            true => segment.invalidate_transaction_index(self.storage)?,
+            false => segment.discard_transaction_index(self.storage)?,
+        }
         segment.needs_transaction_index = is_transactional;
         segment.is_without_producers = !has_producers;
         segment.synced_size = 0;

@@ -9,7 +9,7 @@ use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
 use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, remove_snapshot, snapshot_path};
-use crate::atomic_file::{write_atomically, write_renamed};
+use crate::atomic_file::{remove_if_exists, write_atomically, write_renamed};
 use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::{AbortedTransaction, TransactionIndex};
@@ -280,6 +280,8 @@ impl Log {
                     // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
                     // index, so remove it. Closing the log writes a new one.
                     None => {
+                        // Recovery may have invalidated the index before it removed the later segments.
+                        remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, bases[i]))?;
                         self.segments[i].transactions = TransactionIndex::of(aborted);
                         remove_snapshot(&self.storage, self.log_end_offset)?;
                     }

@@ -30,6 +30,22 @@ fn kafkas_log(commits: &[bool]) -> Rig {
     rig
 }
 
+type Corruption = fn(&Rig, Offset);
+const CORRUPTIONS: [&[Corruption]; 4] = [&[truncate], &[corrupt_index], &[truncate, corrupt_index], &[append_zeros]];
+
+fn truncate(rig: &Rig, base_offset: Offset) {
+    rig.file(&format!("{base_offset:020}.log")).set_length(200).expect("truncated");
+}
+
+fn corrupt_index(rig: &Rig, base_offset: Offset) {
+    rig.replace(&format!("{base_offset:020}.txnindex"), &[0; 7]);
+}
+
+fn append_zeros(rig: &Rig, base_offset: Offset) {
+    let name = format!("{base_offset:020}.log");
+    rig.replace(&name, &[rig.content(&name), vec![0; 512]].concat());
+}
+
 fn sync(rig: &Rig) {
     rig.fs.open_volume(Path::new(DIRECTORY)).and_then(|volume| volume.sync()).expect("synced");
 }
@@ -46,21 +62,18 @@ fn recover(rig: &mut Rig, source: &Rig, base_offset: Offset) -> Option<()> {
 
 #[test]
 fn aborted_transactions_stay_aborted_if_a_rebuild_is_interrupted_at_any_step() {
-    for seed in 0..12 {
-        let random = &mut StdRng::seed_from_u64(seed);
+    for seed in 0..16 {
+        let random = &mut StdRng::seed_from_u64(seed as u64);
         let commits = Vec::from_iter((0..random.random_range(14..20)).map(|_| random.random_bool(0.6)));
         let end = 2 * commits.len() as Offset;
         let expected = Vec::from_iter((0..).step_by(2).zip(&commits).filter(|it| !it.1).map(|it| it.0));
         let mut source = kafkas_log(&commits);
         source.open_again(true, end);
         let base_offset = 8 * random.random_range(0..2);
-        let (suffix, length) = [("log", 200), ("txnindex", 7)][seed as usize % 2];
-        let stop = [MemoryFs::kill, MemoryFs::crash][seed as usize / 2 % 2];
+        let stop = [MemoryFs::kill, MemoryFs::crash][seed / 4 % 2];
         for skip in 0.. {
             let mut rig = kafkas_log(&commits);
-            let name = format!("{base_offset:020}.{suffix}");
-            let kept = if suffix == "log" { rig.content(&name)[..length].to_vec() } else { vec![0; length] };
-            rig.replace(&name, &kept);
+            CORRUPTIONS[seed % 4].iter().for_each(|corrupt| corrupt(&rig, base_offset));
             sync(&rig);
             let fault = Fault::Error(std::io::ErrorKind::Other);
             rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
