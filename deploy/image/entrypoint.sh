@@ -12,7 +12,7 @@ for folder in /bitnami/kafka /var/lib/kafka/data; do
 done
 case "$*" in *.properties* | *.sh*) . /usr/local/lib/raftsman/stock.sh && provide_stock_files "$@" ;; esac
 # Debezium's image has the tools in /kafka/bin. This image must not contain /kafka, because users' scripts create it or test for it.
-case "${NODE_ROLE:+debezium}${ZOOKEEPER_CONNECT:+debezium}: $*" in *debezium:\ server | *:\ start | *[!/[:alnum:]_.-]/kafka/bin/kafka-*) (
+case "${NODE_ROLE:+debezium}${ZOOKEEPER_CONNECT:+debezium}: $*" in *'debezium: server' | *': start' | *': /kafka/bin/kafka-'* | *'sh -c /kafka/bin/kafka-'*) (
     . /usr/local/lib/raftsman/volumes.sh
     mount_of /kafka
     # shellcheck disable=SC2154 # mount_of sets $volume

@@ -48,7 +48,7 @@ done
 . /usr/local/lib/raftsman/topics.sh
 . /usr/local/lib/raftsman/conventions.sh
 . /usr/local/lib/raftsman/stock.sh
-explain_missing_file "$file"
+if $is_start; then explain_missing_file "$file"; fi
 # shellcheck disable=SC2034 # for stock.sh
 if is_from_stock; then is_stock=true; else is_stock=false; fi
 resolved=$(resolve_file)

@@ -21,27 +21,24 @@ command_text() {
 words_of() { printf '%s\n' "$1" | tr -s ' ;&|()<>`' '\n'; }
 
 # only_edits_and_starts TEXT: whether it runs nothing that could create a directory, test for a file or wait for one.
+# `sed` is excluded too, because a pattern for Kafka's file may silently miss the stock file's lines.
 # Every word counts as a possible command, so that this needs no parser for the shell's syntax.
 only_edits_and_starts() {
     local rest word
     # A variable in the place of a command.
-    if text_has "$1" '(^|[;&({`!]|[|][| ]|exec|if|then|else) *([^ ]*=[^ ]* +)*[$][^(]'; then return 1; fi
+    if text_has "$1" '(^|[;&|({`!]|exec|if|then|else) *([^ ]*=[^ ]* +)*[$][^(]'; then return 1; fi
     rest=$(printf '%s\n' "$1" | sed -E 's#(\[+|test) +(! +)?-[ef] +[^ ]*/meta\.properties( +\]+)?##g; s#cd +/opt/kafka/? *([;&]|$)#;#g')
     words_of "$rest" | grep -vxE '((/opt/kafka/|/usr/|\./)?bin/)?kafka-(storage|server-start)(\.sh)?' | while IFS= read -r word; do
         case $word in
-            sed | echo | printf | cat | export | set | exec | if | then | else | fi | ! | in | true | false) ;;
+            echo | printf | cat | export | set | exec | if | then | else | fi | ! | for | in | true | false) ;;
             */*) if which -- "$word" >/dev/null || which "/opt/kafka/$word" >/dev/null; then exit 1; fi ;;
             *) if command -v -- "$word" >/dev/null; then exit 1; fi ;;
         esac
     done
 }
 
-# edits_apply TEXT: false if an edit would miss the stock file, so that the broker would start without it.
-edits_apply() {
-    if words_of "$1" | grep -E "(config|kraft)/$STOCK_NAME\$" | grep -qvxE "$STOCK_PATH"; then return 1; fi
-    # Patterns for the lines of Kafka 3's file for ZooKeeper.
-    ! text_has "$1" '(^|[ ;&])sed ' || ! text_has "$1" 'zookeeper\.connect|[/|,^]#[a-z.]+=|=/tmp/kafka-logs[/|#,]'
-}
+# names_other_path TEXT: an edit through a path such as $KAFKA_HOME/config would fail, and the broker would start without it.
+names_other_path() { words_of "$1" | grep -E "(config|kraft)/$STOCK_NAME\$" | grep -qvxE "$STOCK_PATH"; }
 
 # stock_file_of TEXT: prints the stock file from which the text starts its only broker.
 stock_file_of() {
@@ -51,11 +48,14 @@ stock_file_of() {
 
 # explain_missing_file PATH
 explain_missing_file() {
-    local directory=/opt/kafka/config
-    case $1 in /etc/kafka/*) directory=${1%/*} ;; esac
+    local directory=/opt/kafka/config more=''
+    case $1 in
+        /etc/kafka/*) directory=${1%/*} ;;
+        [!/]*) more=', and set working_dir: /opt/kafka' ;;
+    esac
     if [ -e "$1" ] || ! text_has "$1" "(^|/)(config|etc/kafka)(/kraft)?/$STOCK_NAME\$"; then return; fi
     warn "the image does not contain $1. If your script expects Kafka's stock file there, begin it with" \
-        "'install-stock-files $directory' (see \"Scripts that start the broker\" in 'raftsman docs image')"
+        "'install-stock-files $directory'$more (see \"Scripts that start the broker\" in 'raftsman docs image')"
 }
 
 # explain_missing_file_of TEXT: also looks in the scripts that it names, because a failed edit may end them before the start.
@@ -64,10 +64,10 @@ explain_missing_file_of() {
     text=$(printf '%s\n' "$1" && words_of "$1" | while IFS= read -r word; do
         case $word in *.sh) if [ -f "$word" ]; then head -c 65536 "$word" 2>/dev/null | tr -d '\0'; fi ;; esac
     done)
-    if text_has "$text" 'install-stock-files|(mkdir|ln|cp) [^;&|]*(config|kraft)/?([ ;&"]|$)'; then return; fi
+    if text_has "$text" 'install-stock-files|dirname|(mkdir|ln|cp) [^;&|]*(config|kraft)/?([ ;&"]|$)'; then return; fi
     path=$(printf '%s\n' "$text" | tr -s " \t;&|()<>=\"'" '\n' | grep -xE "$STOCK_PATH" | head -n 1)
     # In an existing directory, the script may write the file itself.
-    if [ ! -d "${path%/*}" ] || text_has "$text" 'sed -i'; then explain_missing_file "$path"; fi
+    if [ ! -d "${path%/*}" ] || { text_has "$text" 'sed -i' && ! text_has "$text" 'cp |[^>]>[^>&]'; }; then explain_missing_file "$path"; fi
 }
 
 # provide_stock_files COMMAND...: for a command that cannot start its broker without them. May change the working directory.
@@ -79,12 +79,12 @@ provide_stock_files() {
         /etc/kafka/kraft/*) directory=/etc/kafka/kraft ;;
         /etc/*) directory=/etc/kafka ;;
     esac
-    if [ -z "$path" ] || ! only_edits_and_starts "$text" || ! edits_apply "$text"; then
+    if [ -z "$path" ] || ! only_edits_and_starts "$text" || names_other_path "$text"; then
         explain_missing_file_of "$text"
         return
     fi
     # Relative paths are for the working directory of Strimzi's image.
-    if words_of "$text" | grep -xE "$STOCK_PATH" | grep -qv ^/; then
+    if words_of "$text" | grep -xE "$STOCK_PATH" | grep -qv ^/ && ! text_has "$text" 'cd +/opt/kafka'; then
         if [ "$PWD" = / ] && [ ! -e config ] && [ ! -L config ]; then cd /opt/kafka || return; fi
         [ "$PWD" = /opt/kafka ] || return 0
     fi
@@ -95,9 +95,11 @@ provide_stock_files() {
     fi
 }
 
-# A mounted copy of a stock file is the user's own file.
+# A changed copy on a mount is the user's own file.
 is_from_stock() {
-    [ -f "$file" ] && grep -qsxF "$(head -n 1 $STOCK_FILES/server.properties)" "$file" && mount_of "$file" && [ -z "$volume" ]
+    [ -f "$file" ] && grep -qsxF "$(head -n 1 $STOCK_FILES/server.properties)" "$file" || return
+    mount_of "$file"
+    [ -z "$volume" ] || cmp -s "$file" "$STOCK_FILES/${file##*/}" || cmp -s "$file" "$STOCK_FILES/kraft/${file##*/}"
 }
 
 # Prints the file to read in place of $file. Before Kafka 4, config/server.properties had no KRaft settings, so a script for

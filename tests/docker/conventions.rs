@@ -38,8 +38,9 @@ fn a_new_node_follows_the_variables_at_every_start() {
 #[ignore = "needs root"]
 fn debeziums_tools_do_not_take_the_directory_from_the_user() {
     let tool = "/kafka/bin/kafka-topics.sh";
+    let own_link = format!("mkdir /kafka; ln -s /opt/kafka/bin /kafka/bin; {tool} --list");
     assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", tool, "--list"]), &["words=--list"]);
-    assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", "mkdir", "/kafka"]), &[]);
+    assert_started(Container::new().run(ROOT, &[], &["/entrypoint.sh", "sh", "-ec", &own_link]), &[]);
 
     let mut container = Container::new();
     container.mount("data", "/var/lib/raftsman");

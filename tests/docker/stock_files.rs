@@ -24,7 +24,7 @@ fn run_script(container: &Container, user: &str, script: &str) -> Result<String,
 #[test]
 #[ignore = "needs root"]
 fn a_node_starts_from_each_stock_file_and_prints_the_ready_line_to_standard_output() {
-    let kraft = "sed -i s/num.partitions=1/num.partitions=2/ config/kraft/server.properties
+    let kraft = "echo num.partitions=2 >>config/kraft/server.properties
         ./bin/kafka-storage.sh format --standalone -t any -c config/kraft/server.properties
         exec ./bin/kafka-server-start.sh config/kraft/server.properties";
     let zookeeper = "exec bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=zookeeper:2181 \
@@ -47,8 +47,7 @@ fn a_script_that_only_edits_and_starts_gets_the_stock_files_also_after_a_restart
     for (script, path) in [
         ("echo 'a=b' >>PATH", "./config/server.properties"),
         ("echo 'a=b' >>config/server.properties; echo Starting in KRaft mode", FILE),
-        ("export B=a=b; sed -i \"s|^num.partitions=1|$B|\" PATH", FILE),
-        ("cd /opt/kafka && sed -i \"s|^num.partitions=.*|a=${A:-b}|\" PATH", "config/kraft/server.properties"),
+        ("cd /opt/kafka && echo \"a=${A:-b}\" >>PATH", "config/kraft/server.properties"),
         ("cat >>PATH <<EOF\na=b\nEOF\nexport ID=$(kafka-storage random-uuid)", "/etc/kafka/kraft/server.properties"),
         ("if [ ! -f /data/meta.properties ]; then printf 'a=b\\n' >>PATH; fi", FILE),
     ] {
@@ -127,7 +126,7 @@ fn other_scripts_are_told_the_remedy_and_start_no_broker_without_their_edits() {
         "sh /start.sh".to_owned(),
         format!("mkdir -p /tmp/data && sed -i s/=168/=1/ {FILE} && {start}"),
         format!("file={FILE}; sed -i s/=168/=1/ $file && kafka-server-start.sh $file"),
-        format!("sed -i s/=168/=1/ $KAFKA_HOME/config/server.properties; {start}"),
+        format!("echo a=b >>$KAFKA_HOME/config/server.properties; {start}"),
         format!("sed -i 's|^#listeners=PLAINTEXT|listeners=SSL|' {FILE}; {start}"),
     ] {
         assert_rejected(container.run(ROOT, &[], &["/entrypoint.sh", "sh", "-c", &script]), REMEDY);
@@ -153,7 +152,7 @@ fn installing_the_stock_files_keeps_the_users_files() {
 fn a_node_restarts_from_a_stock_file_only_if_it_has_last_run_with_one() {
     let stock = "install-stock-files; kafka-server-start.sh /opt/kafka/config/server.properties";
     let own = "kafka-server-start.sh /own/server.properties";
-    let mounted_copy = "install-stock-files /mounted; kafka-server-start.sh /mounted/server.properties";
+    let mounted_copy = "install-stock-files /mounted; cd /mounted; echo a=b >>server.properties; kafka-server-start.sh server.properties";
     for earlier in [&[stock][..], &[], &[own], &[stock, own], &[mounted_copy]] {
         let mut container = printing_container();
         let data = container.mount("data", "/var/lib/raftsman");
@@ -163,6 +162,8 @@ fn a_node_restarts_from_a_stock_file_only_if_it_has_last_run_with_one() {
         if earlier != [stock] {
             let remedy = "create the empty file /var/lib/raftsman/.stock-settings";
             assert_rejected(run_script(&container, ROOT, stock), remedy);
+            let unchanged_copy = "install-stock-files /mounted; kafka-server-start.sh /mounted/kraft/server.properties";
+            assert_rejected(run_script(&container, ROOT, unchanged_copy), remedy);
             fs::write(data.join(".stock-settings"), "").unwrap();
         }
         assert_started(run_script(&container, ROOT, stock), &["node.id=1"]);
