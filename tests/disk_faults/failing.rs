@@ -1,6 +1,6 @@
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
 use raftsman_testkit::power::{DiskFormat, LoopDisks};
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, require};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, require, wait_until};
 use rustix::io::Errno;
 
 use super::loaded_cluster::{LoadedCluster, TOPIC};
@@ -24,6 +24,9 @@ fn an_idle_node_notices_that_its_log_directories_disappear() {
     cluster.node(1).set("log.dirs", &format!("{},{}", first.display(), second.display()));
     cluster.start_nodes();
     cluster.tools().run("health", &[]).expect("both directories work");
+    // A write that is under way would fail with another message. These files are the last of the first checkpoints.
+    let is_idle = || ["", "-copy"].iter().all(|end| first.join(format!("raftsman-metadata-position{end}")).exists());
+    wait_until("the node is idle", WAIT_TIMEOUT, is_idle);
 
     // An unmounted disk leaves an empty directory.
     std::fs::rename(&first, first.with_extension("away")).expect("the directory exists");
