@@ -376,7 +376,7 @@ impl Log {
         snapshot.map_or(Ok(()), |snapshot| self.write_rebuilt_snapshot(end, &snapshot))
     }
 
-    /// Writes the rebuilt transaction index of the sealed segment `i`. Returns the producer snapshot to write at `end`.
+    /// Writes any pending index entries of the sealed segment `i`. Returns the producer snapshot to write at `end`.
     fn seal_rebuilt_index(&mut self, i: usize, end: Offset) -> Result<Option<Vec<u8>>, StorageError> {
         self.names_changed += 1;
         let segment = &mut self.segments[i];
