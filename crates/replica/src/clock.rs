@@ -21,11 +21,16 @@ impl SystemClock {
     pub fn start() -> SystemClock {
         SystemClock { started: Instant::now() }
     }
+
+    /// What the monotonic clock showed at `instant`, or zero if that was before its start.
+    pub fn time_of(&self, instant: Instant) -> MonotonicTime {
+        MonotonicTime::from_start(instant.saturating_duration_since(self.started))
+    }
 }
 
 impl Clock for SystemClock {
     fn monotonic(&self) -> MonotonicTime {
-        MonotonicTime::from_start(self.started.elapsed())
+        self.time_of(Instant::now())
     }
 
     fn wall(&self) -> WallTime {

@@ -5,7 +5,7 @@ use raftsman_link::LinkService;
 use raftsman_metadata::{MetadataImage, Right};
 use raftsman_net::{Peer, ResponseBudget};
 use raftsman_protocol::Str;
-use raftsman_types::Caller;
+use raftsman_types::{Caller, Principal};
 
 use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
@@ -16,7 +16,9 @@ use super::produce_queue::ProduceHistory;
 use super::redirect::Redirect;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
-use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
+use crate::coordinator::{
+    CLOCK, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
+};
 use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
@@ -62,14 +64,22 @@ impl Context {
         crate::audit::write(&self.caller, "changed", change);
     }
 
-    /// Returns the request version, client id and client host to pass to a coordinator.
+    /// Describes the request's sender for a coordinator.
     pub fn request_context(&self, version: i16) -> RequestContext {
         RequestContext {
             version,
             principal: self.caller.principal.clone(),
             client_id: self.caller.client_id.as_deref().map(Str::copy_from).unwrap_or_default(),
             client_host: Str::from(format!("/{}", self.peer.address.ip())),
+            connected_at: (self.caller.principal != Principal::Node).then(|| CLOCK.time_of(self.peer.connected_at)),
+            is_retried: true,
         }
+    }
+
+    /// Like [`request_context`](Self::request_context), for a request of a transactional producer. KafkaJS fails such a
+    /// request if its connection closes. It does not name its software, and uses version 1 of all these APIs.
+    pub(super) fn producer_context(&self, version: i16) -> RequestContext {
+        RequestContext { is_retried: version != 1 || self.software.get().is_some(), ..self.request_context(version) }
     }
 }
 

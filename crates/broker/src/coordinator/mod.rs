@@ -42,6 +42,7 @@ pub use loader::is_readable;
 pub use markers::MarkerWriter;
 pub(crate) use overview::shard_bytes;
 pub use raftsman_coordinator::CoordinatorMetrics;
+pub(crate) use request_context::CLOCK;
 pub use request_context::RequestContext;
 pub(crate) use runtime::leader_of;
 pub use service::{CoordinatorService, TopicCreator};

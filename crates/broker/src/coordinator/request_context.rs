@@ -1,5 +1,12 @@
+use std::sync::LazyLock;
+
+use raftsman_coordinator::runtime::{Connection, Origin, RequestId};
 use raftsman_protocol::Str;
-use raftsman_types::Principal;
+use raftsman_replica::SystemClock;
+use raftsman_types::{MonotonicTime, Principal};
+
+/// The clock of the group and transaction coordinators, which also dates their clients' connections.
+pub(crate) static CLOCK: LazyLock<SystemClock> = LazyLock::new(SystemClock::start);
 
 /// The sender of a request to a coordinator.
 #[derive(Debug, Clone)]
@@ -10,6 +17,11 @@ pub struct RequestContext {
     pub client_id: Str,
     /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
+    /// When the client's connection was opened. Without that time, the request is never taken for a late one.
+    pub connected_at: Option<MonotonicTime>,
+    /// Whether the client repeats the request if its connection is closed. If not, a connection is not suspected merely
+    /// because it is older than the shard.
+    pub is_retried: bool,
 }
 
 impl RequestContext {
@@ -20,6 +32,21 @@ impl RequestContext {
             principal: Principal::Node,
             client_id: Str::default(),
             client_host: Str::default(),
+            connected_at: None,
+            is_retried: true,
+        }
+    }
+
+    /// The sender as seen by a shard that began to load at `load_started_at`.
+    pub(super) fn origin(&self, request: RequestId, load_started_at: MonotonicTime) -> Origin {
+        let connection =
+            |opened_at| Connection { opened_at, predates_load: self.is_retried && opened_at < load_started_at };
+        Origin {
+            request,
+            version: self.version,
+            client_id: self.client_id.clone(),
+            client_host: self.client_host.clone(),
+            connection: self.connected_at.map(connection),
         }
     }
 }

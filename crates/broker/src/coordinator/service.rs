@@ -9,7 +9,7 @@ use raftsman_coordinator::groups::{
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::messages::list_groups::ListedGroup;
-use raftsman_replica::{ReplicaManager, SystemClock, TransactionMarker};
+use raftsman_replica::{ReplicaManager, TransactionMarker};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, oneshot};
@@ -17,7 +17,7 @@ use tokio::sync::{Mutex, oneshot};
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
-use super::{CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
+use super::{CLOCK, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
 /// A function that creates topics. It returns an error message if any topic still does not exist afterwards.
@@ -84,7 +84,7 @@ impl CoordinatorService {
         tokio: Handle,
     ) -> CoordinatorService {
         let shell = Shell::Running(tokio.clone(), dial);
-        let runtime = Runtime::new(shell, log, machine, config, Arc::new(SystemClock::start()));
+        let runtime = Runtime::new(shell, log, machine, config, Arc::new(*CLOCK));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         CoordinatorService::with(runtime)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use raftsman_coordinator::runtime::{
-    Budget, DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
+    Budget, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
 };
 use raftsman_metadata::{MetadataImage, ShardBytes};
@@ -40,6 +40,8 @@ pub(super) struct ShardDriver<M: Machine> {
 
 struct Inner<M: Machine> {
     phase: Phase<M>,
+    /// Whatever another shard has written for this partition, it has done so before this time.
+    load_started_at: MonotonicTime,
     next_request: u64,
     waiting: HashMap<RequestId, oneshot::Sender<ShardReply<M>>>,
     verifications: Verifications,
@@ -80,6 +82,7 @@ impl<M: Machine> ShardDriver<M> {
     pub fn new(runtime: Arc<Runtime<M>>, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Arc<ShardDriver<M>> {
         let inner = Inner {
             phase: Phase::Loading,
+            load_started_at: runtime.now().monotonic,
             next_request: 0,
             waiting: HashMap::new(),
             verifications: Verifications::default(),
@@ -129,12 +132,7 @@ impl<M: Machine> ShardDriver<M> {
         }
         inner.next_request += 1;
         let id = RequestId(inner.next_request);
-        let origin = Origin {
-            request: id,
-            version: request_context.version,
-            client_id: request_context.client_id.clone(),
-            client_host: request_context.client_host.clone(),
-        };
+        let origin = request_context.origin(id, inner.load_started_at);
         if let Phase::Active(shard) = &inner.phase
             && let Some(demand) = shard.demand(&origin, request)
             && let Err(error) = self.runtime.budgets.admit(&demand, request_context)
@@ -368,8 +366,10 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     fn drop_shard(&self, inner: &mut MutexGuard<'_, Inner<M>>, next: Phase<M>, error: ErrorCode) {
-        let effects = inner.step(&self.runtime, self.runtime.now(), Event::Abandoned(error));
+        let now = self.runtime.now();
+        let effects = inner.step(&self.runtime, now, Event::Abandoned(error));
         inner.phase = next;
+        inner.load_started_at = now.monotonic;
         inner.uncommitted = None;
         inner.incarnation += 1;
         for effect in effects {

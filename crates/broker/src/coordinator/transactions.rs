@@ -9,7 +9,7 @@ use raftsman_coordinator::transactions::{
 };
 use raftsman_metadata::{MetadataDelta, MetadataImage, features};
 use raftsman_net::runtime::boxed;
-use raftsman_replica::{ReplicaManager, SystemClock};
+use raftsman_replica::ReplicaManager;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
@@ -17,7 +17,7 @@ use tokio::sync::Mutex;
 use super::announced_commits::AnnouncedCommits;
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{CoordinatorService, MarkerWriter, RequestContext, timer};
+use super::{CLOCK, CoordinatorService, MarkerWriter, RequestContext, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
@@ -79,7 +79,7 @@ impl TransactionService {
         };
         let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
         let machine = config.transactions.machine.clone();
-        let runtime = Runtime::new(shell, Arc::new(replicas), machine, shared, Arc::new(SystemClock::start()));
+        let runtime = Runtime::new(shell, Arc::new(replicas), machine, shared, Arc::new(*CLOCK));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         let elsewhere = Batches::new(peers.clone(), tokio);
         TransactionService {

@@ -15,6 +15,7 @@
 use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse};
 use raftsman_types::ErrorCode;
 
+use super::connections::Sender;
 use super::consumer::{Committer, consumer_group};
 use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, rejected_commit};
 use super::serve::{has_epochs, has_stored_records};
@@ -43,14 +44,7 @@ impl Groups {
             None => Err(ErrorCode::IllegalGeneration),
         };
         let decided = allowed.and_then(|()| self.decide_checked_commit(ctx, request, origin.version, false));
-        let reply = match decided {
-            Ok(Outcome { records, reply }) => {
-                ctx.write(records);
-                reply
-            }
-            Err(error) => rejected_commit(request, error),
-        };
-        ctx.reply(origin.request, Reply::OffsetCommit(reply));
+        self.finish_commit(ctx, origin, None, request, decided);
     }
 
     /// Handles TxnOffsetCommit. If the client sends a member id and a generation, they are used to fence zombie
@@ -72,13 +66,32 @@ impl Groups {
             None => Err(ErrorCode::IllegalGeneration),
         };
         let decided = allowed.and_then(|()| self.decide_checked_commit(ctx, request, i16::MAX, true));
-        let reply = match decided {
-            Ok(Outcome { records, reply }) => {
-                ctx.write_in_transaction(producer, records);
-                reply
-            }
-            Err(error) => rejected_commit(request, error),
+        self.finish_commit(ctx, origin, Some(producer), request, decided);
+    }
+
+    /// Writes the offsets and responds, unless the commit is [late](super::connections).
+    fn finish_commit(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        origin: &Origin,
+        producer: Option<TransactionalProducer>,
+        request: &OffsetCommitRequest,
+        decided: Result<Outcome<OffsetCommitResponse>, ErrorCode>,
+    ) {
+        let Outcome { records, reply } = match decided {
+            Ok(outcome) => outcome,
+            Err(error) => return ctx.reply(origin.request, Reply::OffsetCommit(rejected_commit(request, error))),
         };
+        if let Some(connection) = origin.connection {
+            let sender = Sender { connection, member_id: &request.member_id, producer: producer.map(|it| it.id) };
+            if !self.offset_writers.admit(ctx.stored, sender, &records) {
+                return ctx.reply(origin.request, Reply::Late(request.group_id.clone()));
+            }
+        }
+        match producer {
+            Some(producer) => ctx.write_in_transaction(producer, records),
+            None => ctx.write(records),
+        }
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 

@@ -12,6 +12,7 @@
 mod classic;
 mod commits;
 mod config;
+mod connections;
 mod consumer;
 mod consumer_protocol;
 mod deleted_topics;
@@ -41,6 +42,7 @@ use crate::CoordinatorMetrics;
 use crate::runtime::{self, Budget, Deadlines, Demand, ExpirySchedule, Input, Machine, Origin, Record as _, RequestId};
 use classic::Group;
 pub use config::{Assignor, Bounded, ConsumerGroupConfig, CoordinatorConfig, ShareGroupConfig, StreamsGroupConfig};
+use connections::OffsetWriters;
 pub use consumer::Wait;
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
@@ -60,6 +62,7 @@ use topic_changes::TopicChanges;
 pub struct Groups {
     classic: HashMap<Str, Group>,
     member_timers: MemberTimers,
+    offset_writers: OffsetWriters,
     expiry: ExpirySchedule,
     /// The latest cluster metadata, used to look up topics and per-group settings.
     image: Arc<MetadataImage>,
@@ -163,6 +166,7 @@ impl Machine for Groups {
 
     fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
         self.deleted_topics.start_turn();
+        self.offset_writers.prune(ctx.stored);
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),

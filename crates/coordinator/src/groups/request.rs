@@ -99,6 +99,8 @@ pub enum Reply {
     DescribeStreamsGroup(Box<streams_group_describe::DescribedGroup>),
     ListGroups(Result<Vec<ListedGroup>, ErrorCode>),
     DeleteGroup(ErrorCode),
+    /// A newer connection may have overtaken the offset commit for this group. Its connection must be closed.
+    Late(Str),
 }
 
 /// The topics to add to or remove from a share group's topic list when an administrator alters or deletes its offsets.

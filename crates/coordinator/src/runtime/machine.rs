@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::{DecodeError, EncodeError, Str};
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use super::{Budget, Deadlines, Demand, EventContext};
@@ -189,6 +189,16 @@ pub struct Origin {
     pub client_id: Str,
     /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
+    /// `None` for the broker's own requests.
+    pub connection: Option<Connection>,
+}
+
+/// The connection that carried a request. A request from an older connection must not undo one from a newer connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Connection {
+    pub opened_at: MonotonicTime,
+    /// Whether it was opened before the shard began to load. Anything in the log may then be from a newer connection.
+    pub predates_load: bool,
 }
 
 /// A topic that no longer exists.

@@ -53,7 +53,12 @@ impl<R: Record> Pending<R> {
 
     /// Returns the position of the newest record with this key in any open transaction.
     pub fn newest(&self, key: &R::Key) -> Option<Position> {
-        self.by_key.get(key)?.values().map(|(position, _)| *position).max()
+        self.with_key(key).map(|(position, _)| position).max()
+    }
+
+    /// The records with this key in all open transactions.
+    pub fn with_key(&self, key: &R::Key) -> impl Iterator<Item = (Position, &R)> + use<'_, R> {
+        self.by_key.get(key).into_iter().flat_map(BTreeMap::values).map(|(position, record)| (*position, &**record))
     }
 
     /// Returns the producers whose open transactions have records with this [`Record::Subject`].

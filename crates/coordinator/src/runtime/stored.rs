@@ -78,6 +78,12 @@ impl<M: Machine> Stored<M> {
         records.filter(|record| record.subject() == *subject).collect()
     }
 
+    /// Like [`pending`](Self::pending), but returns only the records with this key.
+    pub fn pending_of_key(&self, key: &<M::Record as Record>::Key) -> impl Iterator<Item = &M::Record> + use<'_, M> {
+        let latest = self.latest(key);
+        self.pending.with_key(key).filter(move |(position, _)| *position > latest).map(|(_, record)| record)
+    }
+
     fn pending_of(&self, producer: ProducerId) -> impl Iterator<Item = &M::Record> {
         let records = self.pending.of(producer);
         records.filter(|(key, position, _)| *position > self.latest(key)).map(|(_, _, record)| record)

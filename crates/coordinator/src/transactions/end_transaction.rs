@@ -7,7 +7,7 @@ use super::{Reply, Status, Transaction};
 use crate::runtime::{TransactionEnd, TransactionalProducer};
 
 /// The first version of EndTxn that gives the client a new epoch (KIP-890).
-const EPOCH_BUMPING_VERSION: i16 = 5;
+pub(super) const EPOCH_BUMPING_VERSION: i16 = 5;
 
 /// Commits or aborts the client's transaction.
 pub(super) fn decide_end_transaction(
@@ -28,8 +28,8 @@ pub(super) fn decide_end_transaction(
     }
 }
 
-/// Ends a transaction without an epoch bump, as before KIP-890. All transactions of the client share one epoch, so a
-/// delayed EndTxn is indistinguishable from an EndTxn for the next transaction (KAFKA-17754).
+/// Ends a transaction without an epoch bump, as before KIP-890. All transactions of the client share one epoch, so only
+/// its [connection](super::connections) distinguishes a delayed EndTxn from an EndTxn for the next transaction.
 fn end_with_same_epoch(
     stored: &Transaction,
     sender: TransactionalProducer,

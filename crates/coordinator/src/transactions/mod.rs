@@ -6,11 +6,12 @@
 //! unfinished work.
 //!
 //! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the `decide_…` functions, `markers`, `timers`,
-//! `deferred`.
+//! `deferred`, `connections`.
 
 mod activity;
 mod add_partitions;
 mod config;
+mod connections;
 mod decision;
 mod deferred;
 mod end_transaction;
@@ -41,6 +42,7 @@ use crate::runtime::{
 };
 use activity::Activity;
 pub use config::TransactionsConfig;
+use connections::NewestConnections;
 use decision::UnusedIds;
 pub use record::Record;
 pub use request::{
@@ -52,6 +54,7 @@ pub use transaction::{DeferredMarkers, State, Status, Transaction};
 #[derive(Debug, Default)]
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
+    connections: NewestConnections,
     unused_ids: UnusedIds,
     expiry: ExpirySchedule,
     /// The number of in-flight calls for deferred markers, by transactional id.
@@ -106,6 +109,7 @@ impl Machine for Transactions {
     }
 
     fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Transactions>, _rng: &mut dyn Rng) {
+        self.connections.prune(ctx.state);
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request),
             Input::Timer(id, Timer::Wake) => self.wake(ctx, &id),

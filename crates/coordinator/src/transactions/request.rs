@@ -81,7 +81,7 @@ pub struct ListedTransaction {
     pub state: Str,
 }
 
-/// The response to a [`Request`], with one variant for each kind of request.
+/// The response to a [`Request`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     InitProducerId(InitProducerIdResponse),
@@ -91,6 +91,8 @@ pub enum Reply {
     EndTransaction(EndTxnResponse),
     Describe(Box<DescribedTransaction>),
     List(Result<Vec<ListedTransaction>, ErrorCode>),
+    /// A newer connection may have overtaken the request for this transactional id. Its connection must be closed.
+    Late(Str),
 }
 
 /// Requests that the transaction coordinator sends to other nodes.

@@ -91,7 +91,7 @@ impl Transactions {
     fn decide(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
         let OpenRequest { origin, request, .. } = asked;
         loop {
-            match self.decide_request(ctx, current.as_deref(), origin, request) {
+            match self.decide_request(ctx, id, current.as_deref(), origin, request) {
                 Err(error) => ctx.reply(origin.request, request.rejection(error)),
                 Ok(Decision::Reply(reply)) => ctx.reply(origin.request, reply),
                 Ok(Decision::Write(next, _)) if is_too_large(ctx, id, &next) => {
@@ -130,18 +130,26 @@ impl Transactions {
     fn decide_request(
         &mut self,
         ctx: &EventContext<'_>,
+        id: &Str,
         stored: Option<&Transaction>,
         origin: &Origin,
         request: &Request,
     ) -> Decided {
+        if self.connections.is_late(id, stored, origin, request) {
+            return Ok(Decision::Reply(Reply::Late(id.clone())));
+        }
         let now = ctx.now.wall;
         let unused = &mut self.unused_ids;
-        match request {
+        let decision = match request {
             Request::InitProducerId(request) => decide_init_producer_id(ctx.config, stored, request, unused, now),
             Request::AddPartitions(request) => decide_add_partitions(stored, request, &self.image, now),
             Request::EndTransaction(request) => decide_end_transaction(stored, request, origin.version, unused, now),
             Request::Describe(_) | Request::List(_) => Err(ErrorCode::InvalidRequest),
+        }?;
+        if matches!(decision, Decision::Reply(_) | Decision::Write(..) | Decision::EndFirst(_)) {
+            self.connections.note(id, stored, origin, request);
         }
+        Ok(decision)
     }
 
     fn hold(&mut self, id: &Str, asked: OpenRequest<'_>, awaits_producer_id: bool) {

@@ -72,6 +72,7 @@ fn check(reply: Reply, version: i16, line: &str) {
             round_trip(&StreamsGroupDescribeResponse { groups: vec![*group], ..Default::default() }, version, line);
         }
         Reply::OffsetFetch(_) | Reply::ListGroups(Err(_)) | Reply::DeleteGroup(_) | Reply::ShareGroupTopics(_) => {}
+        Reply::Late(_) => panic!("all requests share a connection"),
     }
 }
 

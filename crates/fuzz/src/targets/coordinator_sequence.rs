@@ -120,7 +120,8 @@ impl DrivenShard {
         let id = RequestId(self.next_request);
         self.next_request += 1;
         self.open.insert(id);
-        let origin = Origin { request: id, version, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+        let origin =
+            Origin { request: id, version, client_id: "c".into(), client_host: "/127.0.0.1".into(), connection: None };
         self.step(Event::Request(&origin, request));
     }
 

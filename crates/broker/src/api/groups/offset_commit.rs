@@ -79,6 +79,10 @@ pub(super) async fn commit(
 pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason> {
     match reply {
         Reply::OffsetCommit(response) => Ok(response),
+        // An error would not do, because a client that is still there would repeat the commit on the same connection.
+        Reply::Late(group) => Err(CloseReason::because(format!(
+            "a newer connection may have overtaken its offset commit for the group {group:?}"
+        ))),
         other => Err(CloseReason::because(format!("unexpected coordinator response to OffsetCommit: {other:?}"))),
     }
 }

@@ -87,7 +87,7 @@ async fn store(
     let outcomes = ctx.state.transactions.join(asked).await;
     match outcomes.first().map_or(ErrorCode::UnknownServerError, |(_, outcome)| *outcome) {
         ErrorCode::None => {
-            let request_context = ctx.request_context(version);
+            let request_context = ctx.producer_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
                 // The transaction may have ended while the transaction coordinator was being asked. `ask_verified`

@@ -2,10 +2,11 @@
 
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};
 use raftsman_coordinator::transactions::{AddPartitions, Reply, Request};
+use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
-use super::errors::known_error;
+use super::errors::{close_reason, known_error};
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
@@ -63,12 +64,12 @@ async fn add(
         verify_only: false,
         bumps_epoch: false,
     });
-    match ctx.state.transactions.ask(&ctx.request_context(version), &asked).await {
+    match ctx.state.transactions.ask(&ctx.producer_context(version), &asked).await {
         Reply::AddPartitions(outcomes) => Ok(match outcomes.first() {
             Some((_, ErrorCode::None)) => Ok(()),
             Some((_, error)) => Err(*error),
             None => Err(ErrorCode::UnknownServerError),
         }),
-        other => Err(CloseReason::because(format!("unexpected coordinator response to AddOffsetsToTxn: {other:?}"))),
+        other => Err(close_reason(ApiKey::AddOffsetsToTxn, &other)),
     }
 }

@@ -6,13 +6,14 @@
 use futures::future::join_all;
 use raftsman_coordinator::runtime::TransactionalProducer;
 use raftsman_coordinator::transactions::{AddPartitions, Partition, Reply, Request, TopicIds};
+use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
     AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction,
 };
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId, is_internal_topic};
 
-use super::errors::known_error;
+use super::errors::{close_reason, known_error};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 use crate::coordinator::has_partition;
@@ -71,13 +72,9 @@ async fn add(
                 verify_only: transaction.verify_only,
                 bumps_epoch: version >= OF_BROKERS_FROM,
             });
-            match ctx.state.transactions.ask(&ctx.request_context(version), &asked).await {
+            match ctx.state.transactions.ask(&ctx.producer_context(version), &asked).await {
                 Reply::AddPartitions(outcomes) => outcomes,
-                other => {
-                    return Err(CloseReason::because(format!(
-                        "unexpected coordinator response to AddPartitionsToTxn: {other:?}"
-                    )));
-                }
+                other => return Err(close_reason(ApiKey::AddPartitionsToTxn, &other)),
             }
         }
     };

@@ -1,9 +1,10 @@
 //! EndTxn (key 26): commits or aborts a producer's transaction.
 
 use raftsman_coordinator::transactions::{Reply, Request};
+use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 
-use super::errors::known_error;
+use super::errors::{close_reason, known_error};
 use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
@@ -16,11 +17,11 @@ rejectable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {})
 
 /// Responds once the PrepareCommit or PrepareAbort record is committed. The markers are written afterwards.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, CloseReason> {
-    match ctx.state.transactions.ask(&ctx.request_context(version), &Request::EndTransaction(request)).await {
+    match ctx.state.transactions.ask(&ctx.producer_context(version), &Request::EndTransaction(request)).await {
         Reply::EndTransaction(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(CloseReason::because(format!("unexpected coordinator response to EndTxn: {other:?}"))),
+        other => Err(close_reason(ApiKey::EndTxn, &other)),
     }
 }

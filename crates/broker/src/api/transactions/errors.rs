@@ -1,4 +1,17 @@
+use raftsman_coordinator::transactions::Reply;
+use raftsman_protocol::ApiKey;
 use raftsman_types::ErrorCode;
+
+use crate::api::CloseReason;
+
+/// The reason to close the connection if the coordinator's reply is no response to the request. A late request gets no
+/// error, because a client that is still there would repeat it on the same connection for ever.
+pub(super) fn close_reason(api: ApiKey, reply: &Reply) -> CloseReason {
+    CloseReason::because(match reply {
+        Reply::Late(id) => format!("a newer connection may have overtaken its {api} for the transactional ID {id:?}"),
+        other => format!("unexpected coordinator response to {api}: {other:?}"),
+    })
+}
 
 /// Maps an error code to one that this request version supports. `fenced_from` is the API's first version with
 /// PRODUCER_FENCED (KIP-588), and `abortable_from` is its first version with TRANSACTION_ABORTABLE (KIP-890).

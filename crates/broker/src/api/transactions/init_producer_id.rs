@@ -2,10 +2,11 @@
 
 use raftsman_coordinator::transactions::{Reply, Request};
 use raftsman_metadata::ResourceType;
+use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
-use super::errors::known_error;
+use super::errors::{close_reason, known_error};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
@@ -59,12 +60,15 @@ async fn transactional(
     if !ctx.state.transactions.is_served() {
         return Ok(rejected(ErrorCode::CoordinatorNotAvailable));
     }
-    match ctx.state.transactions.ask(&ctx.request_context(version), &Request::InitProducerId(request)).await {
+    let mut sender = ctx.producer_context(version);
+    // A new producer can have an older connection than the producer that it replaces.
+    sender.connected_at = sender.connected_at.filter(|_| sender.is_retried);
+    match ctx.state.transactions.ask(&sender, &Request::InitProducerId(request)).await {
         Reply::InitProducerId(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)
         }
-        other => Err(CloseReason::because(format!("unexpected coordinator response to InitProducerId: {other:?}"))),
+        other => Err(close_reason(ApiKey::InitProducerId, &other)),
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) fn pending_offsets_of<'a>(
     stored.pending_about(&Subject::Offsets(group.clone())).into_iter().filter_map(as_offset)
 }
 
-fn as_offset(record: &Record) -> Option<PendingOffset<'_>> {
+pub(crate) fn as_offset(record: &Record) -> Option<PendingOffset<'_>> {
     match record {
         Record::Offset { group, topic, partition, value: Some(value) } => Some((group, topic, *partition, value)),
         _ => None,

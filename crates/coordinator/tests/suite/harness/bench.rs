@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use raftsman_coordinator::Incident;
 use raftsman_coordinator::runtime::{
-    Budgets, DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
-    WriteId,
+    Budgets, Connection, DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored,
+    TransactionEnd, WriteId,
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{ErrorCode, MonotonicTime, ProducerId, WallTime};
@@ -81,6 +81,9 @@ pub struct Bench<M: Machine> {
     pub image: Arc<MetadataImage>,
     pub max_record_bytes: usize,
     pub incidents: Vec<Incident>,
+    /// When the connection of the next requests was opened. The default is the time of the last load.
+    pub connected_ms: Option<u64>,
+    loaded_ms: u64,
     now_ms: u64,
     next_request: u64,
     committed: WriteId,
@@ -102,6 +105,8 @@ impl<M: Machine> Bench<M> {
             image: Arc::default(),
             max_record_bytes: usize::MAX,
             incidents: Vec::new(),
+            connected_ms: None,
+            loaded_ms: 0,
             now_ms: 0,
             next_request: 1,
             committed: WriteId(0),
@@ -113,7 +118,10 @@ impl<M: Machine> Bench<M> {
     pub fn ask(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> (RequestId, Vec<Seen<M>>) {
         let id = RequestId(self.next_request);
         self.next_request += 1;
-        let origin = Origin { request: id, version, client_id: client_id.into(), client_host: "/127.0.0.1".into() };
+        let opened_at = MonotonicTime::from_millis(self.connected_ms.unwrap_or(self.loaded_ms));
+        let connection = Some(Connection { opened_at, predates_load: opened_at.as_millis() < self.loaded_ms });
+        let client_host = "/127.0.0.1".into();
+        let origin = Origin { request: id, version, client_id: client_id.into(), client_host, connection };
         if let Some(demand) = self.shard.demand(&origin, request).filter(|demand| !self.budgets.admits(demand)) {
             return (id, vec![Seen::Responded(id, RequestOutcome::Rejected(demand.error))]);
         }
@@ -241,6 +249,7 @@ impl<M: Machine> Bench<M> {
         self.shard = Shard::load(Arc::clone(&self.config), Arc::default(), Stored::default(), now(0));
         self.shard =
             Shard::load(Arc::clone(&self.config), Arc::clone(&self.budgets), self.replayed(), now(self.now_ms));
+        self.loaded_ms = self.now_ms;
         self.committed = WriteId(0);
         self.calls.clear();
         assert!(self.tell_topics().is_empty(), "nothing happens before a request or a timer");

@@ -38,6 +38,7 @@ pub fn play<M: Scripted>(script: &str) -> String {
                 requests += 1;
                 out += &format!("{command}  # {requests}\n");
                 let client = if parsed.text("client").is_some() { "other" } else { "c" };
+                bench.connected_ms = parsed.text("connected").map(|ms| ms.parse().expect("milliseconds"));
                 bench.ask(parsed.number("v", version), client, &request).1
             }
             None => {

@@ -1,0 +1,65 @@
+//! Recognizes requests that a client has given up, and that the network delivers after its later ones (KAFKA-17754).
+//!
+//! Without KIP-890, all transactions of a producer share an epoch, so a late EndTxn looks like the end of the next
+//! transaction. But a client abandons the connection together with the request, and carries on over a newer one.
+
+use std::collections::HashMap;
+
+use raftsman_protocol::Str;
+use raftsman_types::{MonotonicTime, ProducerId};
+
+use super::end_transaction::EPOCH_BUMPING_VERSION;
+use super::{Request, State, Status, Transaction};
+use crate::runtime::Origin;
+
+/// For each transactional id, the time at which its newest connection was opened.
+#[derive(Debug, Default)]
+pub(super) struct NewestConnections(HashMap<Str, MonotonicTime>);
+
+impl NewestConnections {
+    /// Whether the request may have been overtaken, and would then harm the producer's later work.
+    pub fn is_late(&self, id: &Str, stored: Option<&Transaction>, origin: &Origin, request: &Request) -> bool {
+        let (Some(stored), Some(connection)) = (stored, origin.connection) else { return false };
+        let is_older = self.0.get(id).map(|newest| connection.opened_at < *newest);
+        let is_ongoing = stored.status == Status::Ongoing;
+        match request {
+            // It would end the next transaction.
+            Request::EndTransaction(_) if is_ongoing && origin.version < EPOCH_BUMPING_VERSION => {
+                is_older.unwrap_or(connection.predates_load)
+            }
+            // It would fence the producer. A request that names its producer is recognized as a retry.
+            Request::InitProducerId(request) if ProducerId(request.producer_id) == ProducerId::NONE => {
+                is_older.unwrap_or(connection.predates_load)
+            }
+            // It would open an empty transaction, whose timeout fences the producer. That loses no data, and so does
+            // not justify disconnecting every producer after a failover.
+            Request::AddPartitions(_) if !is_ongoing && is_from_producer(request) => is_older.unwrap_or(false),
+            _ => false,
+        }
+    }
+
+    /// Notes the connection of a request that has succeeded. `stored` is the transaction before the request.
+    pub fn note(&mut self, id: &Str, stored: Option<&Transaction>, origin: &Origin, request: &Request) {
+        let Some(connection) = origin.connection.filter(|_| is_from_producer(request)) else { return };
+        // The previous coordinator may have opened this transaction for any connection that is older than the load.
+        let is_inherited = connection.predates_load && stored.is_some_and(|stored| stored.status == Status::Ongoing);
+        match self.0.get_mut(id) {
+            Some(newest) => *newest = connection.opened_at.max(*newest),
+            None if is_inherited => {}
+            None => drop(self.0.insert(id.clone(), connection.opened_at)),
+        }
+    }
+
+    /// Forgets the ids that have expired or were never stored, in amortized constant time.
+    pub fn prune(&mut self, state: &State) {
+        if self.0.len() > 2 * state.len() {
+            self.0.retain(|id, _| state.contains_key(id));
+            self.0.shrink_to_fit();
+        }
+    }
+}
+
+/// Partition leaders and group coordinators also send AddPartitionsToTxn, over connections that they keep.
+fn is_from_producer(request: &Request) -> bool {
+    !matches!(request, Request::AddPartitions(added) if added.verify_only || added.bumps_epoch)
+}
