@@ -4,6 +4,7 @@
 mod changelog;
 mod durability;
 mod failover;
+mod late_requests;
 mod old_data;
 mod queues;
 mod reconfiguration;

@@ -3,7 +3,9 @@ use std::time::Duration;
 
 use raftsman_broker::coordinator::{RequestContext, Verification};
 use raftsman_broker::sim::{PendingRequest, SteppedGroups};
-use raftsman_coordinator::groups::{Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups as GroupMachine, Request};
+use raftsman_coordinator::groups::{
+    Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups as GroupMachine, Reply, Request,
+};
 use raftsman_coordinator::runtime::partition_for;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
@@ -128,8 +130,9 @@ impl BrokerProcess {
         };
         let client_host = Str::from(format!("/{host}"));
         let version = if matches!(request, Request::OffsetCommit(_)) { COMMIT_VERSION } else { VERSION };
+        let (client_id, connected_at) = (Str::from(host), self.connected_at.get(&connection).copied());
         let request_context =
-            RequestContext { version, client_id: Str::from(host), client_host, ..RequestContext::this_broker() };
+            RequestContext { version, client_id, client_host, connected_at, ..RequestContext::this_broker() };
         if let Some(proof) = self.groups.coordinator.proof_of_leadership(&request, &self.replicas) {
             return self.groups.unproven.push(HeldRequest {
                 connection,
@@ -153,13 +156,21 @@ impl BrokerProcess {
             self.groups.questions.push((connection, correlation, question));
         }
         self.groups.coordinator.take_up_commits(&self.replicas);
-        let (now, me) = (self.now(), self.me());
+        let now = self.now();
+        let mut responded = Vec::new();
         self.groups.questions.retain_mut(|(connection, correlation, question)| {
             let Some(reply) = question.poll(now) else { return true };
-            let response = ClientResponse::Group(Box::new(reply));
-            env.send(*connection, me, Frame::Response { correlation: *correlation, response });
+            responded.push((*connection, *correlation, reply));
             false
         });
+        for (connection, correlation, reply) in responded {
+            if matches!(reply, Reply::Late(_)) {
+                self.disconnect(connection, "a late commit", env);
+            } else {
+                let response = ClientResponse::Group(Box::new(reply));
+                env.send(connection, self.me(), Frame::Response { correlation, response });
+            }
+        }
         let GroupCoordinator { coordinator, timers, .. } = &mut self.groups;
         for (wait, timer) in timers.missing(coordinator, now, (NodeTimer::LoadGroups, NodeTimer::Groups), env) {
             self.set_timer(env, wait, timer);

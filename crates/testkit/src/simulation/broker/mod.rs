@@ -133,6 +133,8 @@ pub(crate) struct BrokerProcess {
     pub sync_delay: Duration,
     streams: BTreeMap<BrokerId, LeaderConnection>,
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
+    /// When each open connection to this broker was accepted.
+    connected_at: BTreeMap<ConnectionId, MonotonicTime>,
     produces: Vec<PendingProduce>,
     rejected: BTreeMap<ConnectionId, RejectedBatches>,
     /// Requests that are held after a pause, until the broker knows whether it still leads.
@@ -186,6 +188,7 @@ impl BrokerProcess {
             sync_delay: Duration::ZERO,
             streams: BTreeMap::new(),
             accepted: BTreeMap::new(),
+            connected_at: BTreeMap::new(),
             produces: Vec::new(),
             rejected: BTreeMap::new(),
             held: Vec::new(),
@@ -325,6 +328,7 @@ impl BrokerProcess {
                 stream.on_end();
             }
             self.produces.retain(|produce| produce.connection != connection);
+            self.connected_at.remove(&connection);
             self.rejected.remove(&connection);
             self.held.retain(|(of, _, _)| *of != connection);
             self.groups.closed(connection);
@@ -335,6 +339,17 @@ impl BrokerProcess {
             self.deletions.closed(connection);
         }
         self.drain_soon(env);
+    }
+
+    pub fn accept(&mut self, connection: ConnectionId) {
+        self.connected_at.insert(connection, self.now());
+    }
+
+    /// Closes a client's connection, and drops its requests.
+    fn disconnect(&mut self, connection: ConnectionId, why: &str, env: &mut Environment) {
+        env.trace.say(env.now(), || format!("broker {} disconnects a client: {why}", self.setup.node));
+        env.close(connection, self.me());
+        self.end_event(connection, EndEvent::Closed, env);
     }
 
     fn write_behind(&mut self, env: &mut Environment) {

@@ -6,7 +6,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 use super::BrokerProcess;
 use super::peers::PeerPurpose;
 use crate::simulation::environment::Environment;
-use crate::simulation::environment::event::{ClientRequest, ConnectionId, EndEvent};
+use crate::simulation::environment::event::{ClientRequest, ConnectionId};
 
 #[derive(Default)]
 pub(super) struct Redirect {
@@ -44,9 +44,7 @@ impl BrokerProcess {
         if self.redirect.alternative.is_some()
             && must_redirect(Leadership::None, Leadership::of_all(self.replicas.manager()))
         {
-            env.trace.say(env.now(), || format!("broker {} redirects a client", self.setup.node));
-            env.close(connection, self.me());
-            self.end_event(connection, EndEvent::Closed, env);
+            self.disconnect(connection, "a redirect", env);
         }
     }
 }

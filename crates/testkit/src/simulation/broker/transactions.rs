@@ -99,7 +99,11 @@ impl BrokerProcess {
             self.transactions.responded.push((asked_by, rejection));
             return;
         }
-        let request_context = RequestContext { version, ..RequestContext::this_broker() };
+        let connected_at = match asked_by {
+            TransactionCaller::Connection(connection, _) => self.connected_at.get(&connection).copied(),
+            TransactionCaller::Join(_) => None,
+        };
+        let request_context = RequestContext { version, connected_at, ..RequestContext::this_broker() };
         match self.transactions.coordinator.proof_of_leadership(&request, &self.replicas) {
             Some(proof) => self.transactions.unproven.push((asked_by, request_context, request, proof)),
             None => {
@@ -131,6 +135,9 @@ impl BrokerProcess {
         for (asked_by, reply) in responded {
             match asked_by {
                 TransactionCaller::Join(join) => self.joined(join, Some(reply), env),
+                TransactionCaller::Connection(connection, _) if matches!(reply, Reply::Late(_)) => {
+                    self.disconnect(connection, "a late request of a transaction", env);
+                }
                 TransactionCaller::Connection(connection, correlation) => {
                     let response = ClientResponse::Transaction(Box::new(reply));
                     env.send(connection, self.me(), Frame::Response { correlation, response });

@@ -1,9 +1,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use raftsman_coordinator::groups::Request as GroupRequest;
+
 use super::Environment;
 use super::cuts::Cuts;
-use super::event::{ConnectionId, EndEvent, Endpoint, Event, Frame};
+use super::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame};
 use super::time::SimTime;
 use crate::simulation::raft::RaftMessage;
 
@@ -38,6 +40,8 @@ pub(crate) struct Network {
     pub repeated_one_in: u32,
     /// The longest a message takes, in microseconds.
     pub max_delay_us: u64,
+    /// One in this many requests of groups and transactions arrives after its client has given it up; 0 for none.
+    pub late_one_in: u32,
 }
 
 #[derive(Debug)]
@@ -79,12 +83,12 @@ impl Environment {
         id
     }
 
-    /// Handles a dial that has arrived at its target.
-    pub fn dialled(&mut self, id: ConnectionId) {
+    /// Handles a dial that has arrived at its target. Returns the target if it accepts the connection.
+    pub fn dialled(&mut self, id: ConnectionId) -> Option<Endpoint> {
         let delay = self.delay();
         let now = self.now();
         let network = &mut self.network;
-        let Some(connection) = network.connections.get_mut(&id) else { return };
+        let connection = network.connections.get_mut(&id)?;
         let (from, to) = (connection.ends[0].at, connection.ends[1].at);
         let life = connection.ends[0].life;
         let blocked = &network.blocked;
@@ -102,16 +106,35 @@ impl Environment {
         } else {
             (EndEvent::NotConnected { rejected: true }, delay)
         };
-        if matches!(what, EndEvent::NotConnected { .. }) {
+        let is_accepted = matches!(what, EndEvent::Connected);
+        if !is_accepted {
             network.connections.remove(&id);
         }
         self.after(wait, Event::End { at: from, life, connection: id, what });
+        is_accepted.then_some(to)
     }
 
     /// Sends a frame to the other end. Does nothing on a closed connection; the sender gets a
     /// separate event for that.
     pub fn send(&mut self, id: ConnectionId, from: Endpoint, frame: Frame) {
         let ready_at = self.now() + self.delay();
+        let late = self.network.late_one_in;
+        if late == 0 || !may_be_late(from, &frame) || !self.one_in(late) {
+            return self.queue(id, from, frame, ready_at);
+        }
+        let ready_at = ready_at + self.millis(20, 4000);
+        self.queue(id, from, frame, ready_at);
+        // Either the client's request times out, or a proxy on the way resets the client's side of the connection.
+        if !self.one_in(3) {
+            let fin_at = ready_at + self.millis(0, 200);
+            self.queue(id, from, Frame::Fin, fin_at);
+            self.close(id, from);
+            let delay = self.delay();
+            self.after(delay, Event::End { at: from, life: 0, connection: id, what: EndEvent::Closed });
+        }
+    }
+
+    fn queue(&mut self, id: ConnectionId, from: Endpoint, frame: Frame, ready_at: SimTime) {
         let Some(connection) = self.network.connections.get_mut(&id) else { return };
         let side = connection.side(from);
         if connection.ends[side].closed {
@@ -309,6 +332,15 @@ impl Environment {
             let delay = self.delay();
             self.after(delay, Event::Raft { to, from, message: message.clone() });
         }
+    }
+}
+
+fn may_be_late(from: Endpoint, frame: &Frame) -> bool {
+    let (Endpoint::Client(_), Frame::Request { request, .. }) = (from, frame) else { return false };
+    match request {
+        ClientRequest::Group(request) => matches!(**request, GroupRequest::OffsetCommit(_)),
+        ClientRequest::Produce { transaction, .. } => transaction.is_some(),
+        request => matches!(request, ClientRequest::Transaction(..) | ClientRequest::TxnOffsetCommit { .. }),
     }
 }
 

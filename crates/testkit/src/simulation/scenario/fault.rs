@@ -87,6 +87,8 @@ pub enum Fault {
     FullDisk,
     /// An administrator starts a node's maintenance, and stops it later.
     Maintenance,
+    /// For a while, some requests of groups and transactions arrive after their clients have abandoned the connection.
+    LateRequests,
 }
 
 impl Fault {
@@ -120,7 +122,7 @@ impl Fault {
         Fault::Maintenance,
     ];
 
-    /// All others, except for [`Fault::LongAbsence`].
+    /// All others, except for [`Fault::LongAbsence`] and [`Fault::LateRequests`].
     pub const ALL: &[Fault] = &[
         Fault::Kill,
         Fault::PowerCut,
@@ -160,7 +162,7 @@ impl FromStr for Fault {
             Fault::SLOW_NODES,
             Fault::CORRUPTION,
             Fault::IMPAIRMENTS,
-            &[Fault::LongAbsence],
+            &[Fault::LongAbsence, Fault::LateRequests],
         ]
         .concat();
         let found = all.iter().find(|fault| fault.to_string() == text);

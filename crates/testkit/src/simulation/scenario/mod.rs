@@ -137,6 +137,8 @@ impl Scenario {
         let groups = if later.random_range(0..2) == 0 { later.random_range(1..3) } else { 0 };
         let transactional = if transactions.random_range(0..3) == 0 { transactions.random_range(1..5) } else { 0 };
         let copiers = if transactional > 0 { transactions.random_range(0..3) } else { 0 };
+        let is_late = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0020).random_bool(0.5);
+        faults.extend((is_late && groups + transactional > 0).then_some(Fault::LateRequests));
         let scenario = Scenario {
             seed,
             groups,

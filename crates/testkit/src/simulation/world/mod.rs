@@ -360,7 +360,7 @@ impl World {
 
     fn dispatch(&mut self, event: Event) -> Checked {
         match event {
-            Event::Dial(connection) => self.env.dialled(connection),
+            Event::Dial(connection) => self.dialled(connection),
             Event::Arrival { connection, from_dialler } => {
                 if let Some((at, life, what)) = self.env.arrive(connection, from_dialler) {
                     return self.end_event(at, life, connection, what);

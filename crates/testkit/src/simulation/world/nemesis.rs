@@ -110,6 +110,7 @@ impl World {
                 let wait = self.env.millis(200, 3000);
                 self.later(wait, NemesisEvent::NetworkWell);
             }
+            Fault::LateRequests => self.delay_requests(),
             Fault::DiskStall => {
                 self.stall(node, true);
                 let wait = self.env.millis(50, 4000);
@@ -131,6 +132,12 @@ impl World {
             fault if Fault::CONTROLLER_FAULTS.contains(&fault) => self.separate_from_controllers(fault, node, other),
             _ => {}
         }
+    }
+
+    fn delay_requests(&mut self) {
+        self.env.network.late_one_in = self.env.between(4, 30) as u32;
+        let wait = self.env.millis(500, 4000);
+        self.later(wait, NemesisEvent::NetworkWell);
     }
 
     fn cut_all_power(&mut self, nodes: Vec<i32>) {

@@ -11,7 +11,7 @@ use super::World;
 use super::controllers::{MAX_SYNC_US, start_controller};
 use crate::simulation::broker::{BrokerProcess, BrokerSetup};
 use crate::simulation::controller::ControllerProcess;
-use crate::simulation::environment::event::{Endpoint, Event, NemesisEvent};
+use crate::simulation::environment::event::{ConnectionId, Endpoint, Event, NemesisEvent};
 use crate::simulation::environment::time::{NodeClock, SimTime};
 use crate::simulation::scenario::SESSION_TIMEOUT;
 
@@ -354,7 +354,16 @@ impl World {
         clean
     }
 
+    pub(super) fn dialled(&mut self, connection: ConnectionId) {
+        if let Some(Endpoint::Broker(id)) = self.env.dialled(connection)
+            && let Some(process) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut())
+        {
+            process.broker.accept(connection);
+        }
+    }
+
     pub(super) fn network_well(&mut self) {
+        self.env.network.late_one_in = 0;
         self.env.network.lost_one_in = 0;
         self.env.network.repeated_one_in = 0;
         self.env.network.max_delay_us = 2000;

@@ -143,7 +143,7 @@ impl Transactional {
     }
 
     /// Prepares the next transaction. It gets a new epoch always with the newer protocol, and with
-    /// the older one if a request of this transaction may still arrive.
+    /// the older one after a failure.
     fn transaction_ended(
         &mut self,
         committed: bool,
@@ -159,7 +159,8 @@ impl Transactional {
             self.producer = next;
             self.sequences.clear();
         }
-        self.stage = if next.is_none() && self.is_unsure { TransactionStage::Starting } else { TransactionStage::Idle };
+        self.stage =
+            if next.is_none() && self.needs_epoch { TransactionStage::Starting } else { TransactionStage::Idle };
     }
 
     /// Handles an error from the coordinator.

@@ -62,9 +62,9 @@ pub(crate) struct Transactional {
     source: Option<CopySource>,
     /// Partitions that belong to the transaction, for a client that has to add them.
     added: BTreeSet<Partition>,
-    /// Whether a request of this transaction may still arrive. In the older protocol a broker would
-    /// take it for one of the next transaction.
-    is_unsure: bool,
+    /// Whether the transaction has failed, or has ended with unacknowledged batches. A client of the older protocol then
+    /// asks for a new epoch (KIP-360). It does not do so merely because it has repeated a request.
+    needs_epoch: bool,
     next_value: u64,
     asked: BTreeMap<u64, TransactionalRequest>,
     /// After a failure, it sends the coordinator nothing until this time.
@@ -132,7 +132,7 @@ impl Transactional {
             plan: PlannedEnd::Commit,
             batches: Vec::new(),
             added: BTreeSet::new(),
-            is_unsure: false,
+            needs_epoch: false,
             next_value: 0,
             asked: BTreeMap::new(),
             waits_until: SimTime::default(),
@@ -237,16 +237,14 @@ impl Transactional {
                     | TransactionalRequest::Source { .. },
                 ) => {}
                 Some(TransactionalRequest::Produce) => self.batch_lost(*correlation),
-                Some(TransactionalRequest::Epoch) => self.coordinator = None,
-                Some(TransactionalRequest::Offsets) => self.forget_group_coordinator(),
-                Some(TransactionalRequest::StoreOffsets) => {
+                Some(TransactionalRequest::Offsets | TransactionalRequest::StoreOffsets) => {
                     self.forget_group_coordinator();
-                    self.is_unsure = true;
                 }
-                Some(TransactionalRequest::AddPartitions(_) | TransactionalRequest::End { .. }) => {
-                    self.coordinator = None;
-                    self.is_unsure = true;
-                }
+                Some(
+                    TransactionalRequest::Epoch
+                    | TransactionalRequest::AddPartitions(_)
+                    | TransactionalRequest::End { .. },
+                ) => self.coordinator = None,
             }
         }
     }
@@ -292,7 +290,7 @@ impl Transactional {
     /// Records the transaction's outcome, and forgets its open requests.
     fn transaction_over(&mut self, outcome: TransactionOutcome, context: &mut ClientContext<'_>) {
         context.history.transactions.ended(self.setup.id, self.number, outcome);
-        self.is_unsure |= self.waits_for(|asked| !matches!(asked, TransactionalRequest::Coordinator));
+        self.needs_epoch |= !self.batches.iter().all(|batch| batch.is_acked);
         self.asked.retain(|_, asked| matches!(asked, TransactionalRequest::Coordinator));
         self.batches.clear();
         self.added.clear();
@@ -300,7 +298,7 @@ impl Transactional {
 
     /// Aborts after an error. The coordinator's response tells whether this client may go on.
     fn abort(&mut self) {
-        self.is_unsure = true;
+        self.needs_epoch = true;
         if self.stage == TransactionStage::Writing {
             self.stage = TransactionStage::Ending { commits: false };
         }

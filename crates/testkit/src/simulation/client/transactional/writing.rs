@@ -29,7 +29,7 @@ pub(super) struct TransactionBatch {
     copies: Vec<(i32, Offset)>,
     in_flight: Option<u64>,
     was_sent: bool,
-    is_acked: bool,
+    pub is_acked: bool,
 }
 
 impl Transactional {
@@ -68,7 +68,7 @@ impl Transactional {
             *sequence += records as i32;
             self.next_value += records;
         }
-        self.is_unsure = false;
+        self.needs_epoch = false;
         self.stage = TransactionStage::Writing;
     }
 
@@ -139,7 +139,6 @@ impl Transactional {
     }
 
     pub(super) fn batch_lost(&mut self, correlation: u64) {
-        self.is_unsure = true;
         if let Some(batch) = self.batches.iter_mut().find(|batch| batch.in_flight == Some(correlation)) {
             batch.in_flight = None;
         }

@@ -9,7 +9,7 @@ use raftsman_protocol::Str;
 use raftsman_records::split_batches;
 use raftsman_types::{LeaderEpoch, Offset, ProducerId, TopicIdPartition};
 
-use super::{generation_fence, group_rebuilt, sole_assignment};
+use super::{commit_order, generation_fence, group_rebuilt, sole_assignment};
 use crate::simulation::invariants::logs::marker::LoggedMarker;
 use crate::simulation::invariants::violation::{Checked, Violation};
 
@@ -31,6 +31,8 @@ pub(crate) struct GroupTruth {
     states: BTreeMap<TopicIdPartition, Stored<Groups>>,
     /// All commits by group and partition, and then by their unique metadata string.
     commits: BTreeMap<(Str, i32), BTreeMap<Str, LoggedCommit>>,
+    /// The metadata string of the commit that took effect last, by group and partition.
+    latest: BTreeMap<(Str, i32), Str>,
     /// Epoch and incarnation of the shards that have been checked.
     seen: BTreeMap<(i32, TopicIdPartition), (LeaderEpoch, u64)>,
 }
@@ -72,7 +74,7 @@ impl GroupTruth {
             if let Some(marker) = LoggedMarker::of(at, &batch)? {
                 let stored = self.states.entry(at).or_default();
                 for record in stored.end_transaction(marker.producer.id, marker.end) {
-                    self.note(marker.offset, &record);
+                    self.note(marker.offset, &record)?;
                 }
                 continue;
             }
@@ -99,17 +101,21 @@ impl GroupTruth {
         generation_fence::check(stored.state(), place, record)?;
         sole_assignment::check(stored.state(), place, record)?;
         if stored.replay(record, transaction) {
-            self.note(place, record);
+            self.note(place, record)?;
         }
         Ok(())
     }
 
-    /// Registers a record that takes effect now.
-    fn note(&mut self, place: Offset, record: &Record) {
-        if let Record::Offset { group, partition, value: Some(value), .. } = record {
-            let commits = self.commits.entry((group.clone(), *partition)).or_default();
-            commits.insert(value.metadata.clone(), LoggedCommit { place, offset: value.offset });
+    /// Registers and checks a record that takes effect now.
+    fn note(&mut self, place: Offset, record: &Record) -> Checked {
+        let Record::Offset { group, partition, value: Some(value), .. } = record else { return Ok(()) };
+        let commit = LoggedCommit { place, offset: value.offset };
+        let commits = self.commits.entry((group.clone(), *partition)).or_default();
+        if let Some(text) = self.latest.insert((group.clone(), *partition), value.metadata.clone()) {
+            commit_order::check(group, (&text, commits[&text]), (&value.metadata, commit))?;
         }
+        commits.insert(value.metadata.clone(), commit);
+        Ok(())
     }
 
     /// Checks the shards that a coordinator has just loaded. `is_read` tells whether the observer

@@ -14,6 +14,12 @@ pub(crate) fn generation_of(text: &Str) -> Option<i32> {
     text.as_str().split(' ').next()?.parse().ok()
 }
 
+/// The client in the text of a commit, and the commit's serial number in that client.
+pub(crate) fn sender_of(text: &str) -> Option<(i32, u64)> {
+    let (client, number) = text.split_once("by ")?.1.split_once(", ")?;
+    client.parse().ok().zip(number.parse().ok())
+}
+
 /// Decodes an assignment: the partitions of the group's only topic.
 pub(crate) fn assigned(assignment: &[u8]) -> Vec<i32> {
     assignment

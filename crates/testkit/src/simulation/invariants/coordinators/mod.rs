@@ -1,5 +1,6 @@
 //! Rules for the coordinators of groups, share groups and transactions.
 
+mod commit_order;
 mod committed_state;
 mod generation_fence;
 mod group_rebuilt;
