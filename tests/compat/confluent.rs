@@ -49,8 +49,14 @@ fn a_transactional_producer_finds_the_group_coordinator_after_the_old_one_has_st
 
 #[test]
 #[ignore = "needs Python"]
-fn an_admin_client_with_several_connections_leaves_a_killed_broker() {
+fn an_admin_client_with_the_manuals_setting_leaves_a_killed_broker() {
     assert_eq!(run_with_process_ids("confluent_admin_failover.py").trim(), "delete");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn quiet_producers_stay_connected_when_another_broker_stops() {
+    assert_eq!(run_with_process_ids("confluent_quiet_producers.py").trim(), "disconnected from: []");
 }
 
 #[test]

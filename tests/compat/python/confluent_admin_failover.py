@@ -12,7 +12,8 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 
 bootstrap, topic, *process_ids = sys.argv[1:]
 # With the default, a second connection opens only by chance.
-admin = AdminClient({"bootstrap.servers": bootstrap, "enable.sparse.connections": False})
+several_connections = {"bootstrap.servers": bootstrap, "enable.sparse.connections": False}
+admin = AdminClient({**several_connections, "topic.metadata.refresh.interval.ms": 5000})
 time.sleep(1)
 controller = admin.describe_cluster(request_timeout=60).result().controller.id
 os.kill(int(process_ids[controller - 1]), signal.SIGKILL)

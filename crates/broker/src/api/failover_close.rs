@@ -7,10 +7,8 @@
 //! librdkafka resends the batches of an abandoned broker even with `retries=0`, and versions before 2.10 send newer
 //! batches to the new leader first. librdkafka has separate connections to coordinators, and those stay open.
 //!
-//! An admin client has no topics, so it does not refresh even when a broker exits. It keeps trying that broker as long as it
-//! has any other connection, and it often opens a second one when it starts. Such a connection is closed after an exit.
-//! A client that has addressed brokers individually stays connected: if it lost a connection to every broker, librdkafka
-//! 2.16 would discard them all, although the one that has exited may be its only bootstrap server.
+//! Idle connections stay open too. One that has only asked for metadata may be a quiet producer's, and once librdkafka has
+//! lost a connection to every broker, it discards all but its bootstrap servers.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +19,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::join_all;
 use parking_lot::Mutex;
-use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::ApiKey;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
@@ -39,20 +37,10 @@ const METADATA_LAG: Duration = Duration::from_secs(1);
 const STAGGER: Duration = Duration::from_secs(2);
 /// The pause after each connection, which limits the rate of reconnects.
 const CLOSE_INTERVAL: Duration = Duration::from_millis(1);
-/// A connection is idle if it sends no request for this long after a broker was fenced.
-const IDLE_AFTER: Duration = Duration::from_millis(500);
-/// Replaces `IDLE_AFTER` after a controlled shutdown, when Metadata omits the broker at once. librdkafka looks for a new
-/// coordinator after a second, but waits until its timeout if a refresh has removed the old one before that.
-const IDLE_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
 
-/// The librdkafka connections of a broker.
+/// The librdkafka connections of a broker. Each is sent the time since which Metadata responses omit a silent broker.
 #[derive(Default)]
-pub struct FailoverClose {
-    /// Each connection is sent the time since which Metadata responses omit a silent broker.
-    pub(super) data: Subscribers,
-    /// Each connection is sent the time at which a broker that has exited was fenced.
-    pub(super) admin: Subscribers,
-}
+pub struct FailoverClose(Mutex<Vec<oneshot::Sender<Instant>>>);
 
 impl FailoverClose {
     /// Watches the metadata for failed brokers. `is_silent` probes a broker with a timeout.
@@ -60,43 +48,6 @@ impl FailoverClose {
         self: Arc<Self>,
         this_broker: BrokerId,
         metadata: MetadataCache,
-        is_silent: impl Fn(BrokerId, Duration) -> F,
-    ) {
-        tokio::join!(
-            self.watch_silent_failures(this_broker, &metadata, &is_silent),
-            self.watch_exits(this_broker, &metadata, &is_silent)
-        );
-    }
-
-    async fn watch_exits<F: Future<Output = bool>>(
-        &self,
-        this_broker: BrokerId,
-        metadata: &MetadataCache,
-        is_silent: impl Fn(BrokerId, Duration) -> F,
-    ) {
-        let unfenced = || {
-            let image = metadata.load();
-            let others = image.brokers.values().filter(|it| it.id != this_broker && it.state != BrokerState::Fenced);
-            BTreeSet::from_iter(others.map(|it| it.id))
-        };
-        let (mut images, mut current) = (metadata.subscribe(), unfenced());
-        while images.changed().await.is_ok() {
-            let (fenced_at, before) = (Instant::now(), std::mem::replace(&mut current, unfenced()));
-            // The connection may also be a producer's, for which a refresh is unsafe while the broker is silent.
-            let probes = join_all(before.difference(&current).map(|id| is_silent(*id, IDLE_AFTER)));
-            let silent = probes.await;
-            if !silent.is_empty() && !silent.contains(&true) && !current.is_empty() {
-                let is_lost = before.difference(&current).all(|id| metadata.was_lost_within(*id, Duration::MAX));
-                sleep_until(fenced_at + if is_lost { IDLE_AFTER } else { IDLE_AFTER_SHUTDOWN }).await;
-                self.admin.notify(fenced_at).await;
-            }
-        }
-    }
-
-    async fn watch_silent_failures<F: Future<Output = bool>>(
-        &self,
-        this_broker: BrokerId,
-        metadata: &MetadataCache,
         is_silent: impl Fn(BrokerId, Duration) -> F,
     ) {
         let is_lost = |id: BrokerId| id != this_broker && metadata.was_lost_within(id, Duration::MAX);
@@ -117,16 +68,11 @@ impl FailoverClose {
             sleep_until(omitted + delay).await;
             if let Some(broker) = silent.iter().find(|id| is_lost(**id)) {
                 tracing::info!(%broker, "a broker has failed silently: prompting librdkafka clients to refresh their metadata");
-                self.data.notify(omitted).await;
+                self.notify(omitted).await;
             }
         }
     }
-}
 
-#[derive(Default)]
-pub(super) struct Subscribers(Mutex<Vec<oneshot::Sender<Instant>>>);
-
-impl Subscribers {
     pub(super) async fn notify(&self, since: Instant) {
         let subscribers = std::mem::take(&mut *self.0.lock());
         for subscriber in subscribers {
@@ -161,12 +107,10 @@ fn close_delay(image: &MetadataImage, this_broker: BrokerId) -> Option<Duration>
 /// What a connection is used for, according to its requests.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
 enum Usage {
-    /// Only requests that librdkafka sends to any broker, or to the controller.
     #[default]
-    Admin,
+    Other,
     Producer,
     Consumer,
-    Other,
 }
 
 /// Decides whether one connection is closed after a failure.
@@ -175,37 +119,18 @@ pub(super) struct CloseSubscription {
     /// `None` until the client has named its software.
     is_librdkafka: Option<bool>,
     usage: Usage,
-    /// The time of the last Metadata request, or of an admin client's last request.
-    last_progress: Option<Instant>,
+    /// The time of the last Metadata request.
+    refreshed_at: Option<Instant>,
     failure: Option<oneshot::Receiver<Instant>>,
 }
 
 impl CloseSubscription {
     pub(super) fn on_request(&mut self, key: ApiKey) {
-        let usage = match key {
-            ApiKey::Produce => Usage::Producer,
-            ApiKey::Fetch => Usage::Consumer,
-            ApiKey::ApiVersions
-            | ApiKey::Metadata
-            | ApiKey::GetTelemetrySubscriptions
-            | ApiKey::PushTelemetry
-            | ApiKey::CreateTopics
-            | ApiKey::DeleteTopics
-            | ApiKey::CreatePartitions
-            | ApiKey::ElectLeaders
-            | ApiKey::CreateAcls
-            | ApiKey::DescribeAcls
-            | ApiKey::DeleteAcls
-            | ApiKey::AlterUserScramCredentials
-            | ApiKey::DescribeUserScramCredentials => self.usage,
-            _ if self.usage == Usage::Admin => Usage::Other,
-            _ => self.usage,
-        };
-        if std::mem::replace(&mut self.usage, usage) != usage {
-            self.failure = None;
-        }
-        if key == ApiKey::Metadata || usage == Usage::Admin {
-            self.last_progress = Some(Instant::now());
+        match key {
+            ApiKey::Produce => self.usage = Usage::Producer,
+            ApiKey::Fetch => self.usage = Usage::Consumer,
+            ApiKey::Metadata => self.refreshed_at = Some(Instant::now()),
+            _ => {}
         }
     }
 
@@ -222,11 +147,10 @@ impl CloseSubscription {
         if self.is_librdkafka != Some(true) || self.usage == Usage::Other {
             return Poll::Pending;
         }
-        let source = if self.usage == Usage::Admin { &source.admin } else { &source.data };
         loop {
             let since = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
             self.failure = None;
-            let is_stale = since.is_ok_and(|since| self.last_progress.is_none_or(|progress| progress < since));
+            let is_stale = since.is_ok_and(|since| self.refreshed_at.is_none_or(|refreshed_at| refreshed_at < since));
             if is_stale && (self.usage != Usage::Producer || produced.is_idempotent.load(Ordering::Relaxed)) {
                 return Poll::Ready(());
             }

@@ -8,7 +8,6 @@ use futures::future::join_all;
 use raftsman_metadata::BrokerState::{self, ControlledShutdown, Fenced, Unfenced};
 use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
-use raftsman_protocol::messages::list_groups::ListGroupsRequest;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{BrokerId, LeaderEpoch, ProducerEpoch, ProducerId};
@@ -31,38 +30,19 @@ async fn connect(software: &'static str) -> SoleBroker {
     sole
 }
 
-async fn is_closed_by(sole: &SoleBroker, notification: impl Future<Output = ()>) -> bool {
+async fn is_closed_by_failure(sole: &SoleBroker, omitted: Instant) -> bool {
     let is_closed = || sole.broker.client.lock().poll_close(&mut Context::from_waker(Waker::noop())).is_ready();
     assert!(!is_closed());
-    notification.await;
+    sole.broker.state.failover_close.notify(omitted).await;
     is_closed()
-}
-
-async fn is_closed_by_failure(sole: &SoleBroker, omitted: Instant) -> bool {
-    is_closed_by(sole, sole.broker.state.failover_close.data.notify(omitted)).await
-}
-
-#[tokio::test]
-async fn only_idle_admin_clients_of_librdkafka_are_disconnected_after_an_exit() {
-    for (software, has_listed_groups, expected) in
-        [("librdkafka", false, true), ("librdkafka", true, false), ("apache-kafka-java", false, false)]
-    {
-        let (sole, fenced_at) = (connect(software).await, Instant::now());
-        let exits = &sole.broker.state.failover_close.admin;
-        sole.broker.ask(&MetadataRequest::default(), 12).await.unwrap();
-        assert!(!is_closed_by(&sole, exits.notify(fenced_at)).await, "it has sent a request since");
-        if has_listed_groups {
-            sole.broker.ask(&ListGroupsRequest::default(), 4).await.unwrap();
-        }
-        assert_eq!(is_closed_by(&sole, exits.notify(Instant::now())).await, expected, "{software}");
-    }
 }
 
 #[tokio::test]
 async fn only_consumers_and_idempotent_producers_of_librdkafka_are_disconnected() {
     for (software, expected) in [("librdkafka", true), ("confluent-kafka-go", true), ("apache-kafka-java", false)] {
         let producer = connect(software).await;
-        assert!(!is_closed_by_failure(&producer, Instant::now()).await, "it may be a connection to a coordinator");
+        producer.broker.ask(&MetadataRequest::default(), 12).await.unwrap();
+        assert!(!is_closed_by_failure(&producer, Instant::now()).await, "it is quiet, or a coordinator's connection");
         producer.produce(batch(Compression::None, &["a"]), 9).await;
         assert!(!is_closed_by_failure(&producer, Instant::now()).await, "it could write duplicates");
         let mut idempotent = BatchBuilder::new(Compression::None).producer(ProducerId(7), ProducerEpoch(0), 0);
@@ -79,8 +59,8 @@ async fn only_consumers_and_idempotent_producers_of_librdkafka_are_disconnected(
     }
 }
 
-/// Whether broker 1 notifies its data and admin connections after broker 2 has gone through `states`.
-async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> Vec<bool> {
+/// Whether broker 1 notifies its connections after broker 2 has gone through `states`.
+async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> bool {
     let image = |state| {
         let mut image = MetadataImage::default();
         for id in 1..=brokers {
@@ -89,25 +69,24 @@ async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> Vec<
         Arc::new(image)
     };
     let (close, metadata) = (Arc::<FailoverClose>::default(), MetadataCache::new(image(Unfenced)));
-    let notified = [close.data.subscribe(), close.admin.subscribe()];
+    let notified = close.subscribe();
     tokio::spawn(close.run(BrokerId(1), metadata.clone(), move |_, _| std::future::ready(is_silent)));
     for state in states {
         yield_now().await;
         metadata.publish(image(*state));
     }
-    join_all(notified.map(async |notified| timeout(Duration::from_secs(10), notified).await.is_ok())).await
+    timeout(Duration::from_secs(10), notified).await.is_ok()
 }
 
 #[tokio::test]
-async fn a_lasting_silent_failure_closes_data_connections_and_an_exit_admin_connections() {
+async fn only_a_lasting_silent_failure_closes_connections() {
     let cases = [
-        ("power loss", 3, &[Fenced][..], true, [true, false]),
-        ("killed process", 3, &[Fenced], false, [false, true]),
-        ("stopped process", 3, &[ControlledShutdown, Fenced], false, [false, true]),
-        ("clean shutdown of the host", 3, &[ControlledShutdown, Fenced], true, [false, false]),
-        ("short pause", 3, &[Fenced, Unfenced], true, [false, false]),
-        ("no other broker is left after an exit", 2, &[Fenced], false, [false, false]),
-        ("no other broker is left", 2, &[Fenced], true, [false, false]),
+        ("power loss", 3, &[Fenced][..], true, true),
+        ("killed process", 3, &[Fenced], false, false),
+        ("stopped process", 3, &[ControlledShutdown, Fenced], false, false),
+        ("clean shutdown of the host", 3, &[ControlledShutdown, Fenced], true, false),
+        ("short pause", 3, &[Fenced, Unfenced], true, false),
+        ("no other broker is left", 2, &[Fenced], true, false),
     ];
     let checks = cases.map(async |(case, brokers, states, is_silent, expected)| {
         assert_eq!(notifies(brokers, states, is_silent).await, expected, "{case}");

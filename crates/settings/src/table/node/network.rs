@@ -48,8 +48,8 @@ settings! {
     CONNECTIONS_FAILOVER_CLOSE_ENABLE: bool = "connections.failover.close.enable", BOOLEAN, "true", AtStart,
         Live WhereSet, Raftsman;
         "Whether the broker closes librdkafka connections so that the clients recover sooner after another broker \
-         fails. This affects consumers and idempotent producers (once, after a host is lost), idle admin clients after \
-         a broker stops, and transactional producers that are stuck before their offset commit."
+         fails. This affects consumers and idempotent producers (once, after a host is lost), and transactional \
+         producers that are stuck before their offset commit."
     SOCKET_REQUEST_MAX_BYTES: i32 = "socket.request.max.bytes", int(1), "104857600", AtStart, Live, Kafka;
         "Maximum request size."
     QUEUED_MAX_REQUEST_BYTES: i64 = "queued.max.request.bytes", LONG, "-1", AtStart, Live, Kafka;
