@@ -8,7 +8,7 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 /// Kafka's defaults for internal topics.
 pub(crate) const DEFAULT_REPLICATION_FACTOR: i16 = 3;
-const DEFAULT_MIN_ISR: &str = "2";
+pub(crate) const DEFAULT_MIN_ISR: i32 = 2;
 
 /// The defaults of an internal topic are lowered for the nodes that the configuration names. Restores Kafka's defaults if
 /// enough further brokers have registered.
@@ -34,7 +34,7 @@ pub(crate) fn raise_defaults(mut new: CreatableTopic, config: &BrokerConfig, bro
     if !min_isr.is_some_and(is_given)
         && let Some(entry) = new.configs.iter_mut().find(|it| it.name.as_str() == topic::MIN_INSYNC_REPLICAS.name())
     {
-        entry.value = Some(DEFAULT_MIN_ISR.into());
+        entry.value = Some(DEFAULT_MIN_ISR.to_string().into());
     }
     new
 }

@@ -35,6 +35,7 @@ mod startup_gate;
 mod tests;
 mod transactions;
 
+pub(crate) use admin::grown_topics::raise_min_isr_of_grown_topics;
 pub(crate) use admin::late_brokers::replicate_to_late_brokers;
 pub(crate) use admin::streams_topics::{creator as topic_creator, own_creator as own_topic_creator};
 pub use authorize::{Operation, Resource};

@@ -320,6 +320,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
         .spawn(boxed(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await }));
     lifecycle.spawn(boxed(deletion::run(state.clone())));
     lifecycle.spawn(boxed(crate::api::replicate_to_late_brokers(state.clone())));
+    lifecycle.spawn(boxed(crate::api::raise_min_isr_of_grown_topics(state.clone())));
     let session = Session {
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),

@@ -16,13 +16,13 @@ use raftsman_types::{BrokerId, Caller};
 use tokio::time::sleep;
 
 use super::auto_topics::{CREATE_TIMEOUT, new_topic};
-use super::forward::ask;
+use super::forward::{Forwarded, ask};
 use crate::api::BrokerState;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::{DEFAULT_REPLICATION_FACTOR, raise_defaults};
 
-const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
     let mut images = state.metadata.subscribe();
@@ -70,8 +70,7 @@ async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {
     }
     let topics = vec![ReassignableTopic { name: Str::copy_from(name), partitions }];
     let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
-    let outcome = ask(state, &Caller::NODE, &request, 0, RETRY_INTERVAL).await.map_err(|error| error.to_string())?;
-    let response = outcome.map_err(|rejection| rejection.message.as_deref().unwrap_or_default().to_owned())?;
+    let response = ask_controller(state, &request).await?;
     check(response.error_code, response.error_message.as_deref())?;
     let mut results = response.responses.iter().flat_map(|topic| &topic.partitions);
     results.try_for_each(|it| check(it.error_code, it.error_message.as_deref()))?;
@@ -103,7 +102,12 @@ fn candidates(image: &MetadataImage) -> impl Iterator<Item = &Arc<BrokerRegistra
     image.brokers.values().filter(|broker| image.is_active(broker.id) && !image.is_cordoned(broker))
 }
 
-fn check(code: i16, message: Option<&str>) -> Result<(), String> {
+pub(super) async fn ask_controller<R: Forwarded>(state: &BrokerState, request: &R) -> Result<R::Response, String> {
+    let outcome = ask(state, &Caller::NODE, request, 0, RETRY_INTERVAL).await.map_err(|error| error.to_string())?;
+    outcome.map_err(|rejection| rejection.message.as_deref().unwrap_or_default().to_owned())
+}
+
+pub(super) fn check(code: i16, message: Option<&str>) -> Result<(), String> {
     if code == 0 { Ok(()) } else { Err(message.map_or_else(|| format!("error code {code}"), str::to_owned)) }
 }
 

@@ -7,6 +7,7 @@ pub(super) mod describe_log_dirs;
 pub(super) mod forward;
 pub(super) mod forwarded;
 mod forwarded_users;
+pub(super) mod grown_topics;
 pub(super) mod incremental_alter_configs;
 pub(super) mod late_brokers;
 pub(super) mod list_config_resources;
