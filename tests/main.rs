@@ -9,6 +9,7 @@ mod docker;
 mod ecosystem;
 mod harness;
 mod kubernetes;
+mod late_requests;
 mod links;
 mod platforms;
 mod power_cuts;

@@ -2,7 +2,7 @@
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
 #                   | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu | xfs | btrfs
-#                   | oidc-provider | keycloak
+#                   | oidc-provider | keycloak | kafkajs
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -176,6 +176,9 @@ case $1 in
   azurite)
     command -v curl >/dev/null || apt_install curl
     npm_install azurite azurite@3.35.0
+    ;;
+  kafkajs)
+    npm_install kafkajs kafkajs@2.2.4
     ;;
   oidc-provider)
     # Version 9 needs Node.js 22, which Debian lacks.

@@ -32,10 +32,23 @@ const OPEN_PACKAGES: [&str; 8] = [
 /// # Errors
 /// A dependency cannot be fetched, or the class does not compile.
 pub fn java(directory: &str, class: &str, options: &str) -> Result<Command, String> {
+    java_with_kafka_release(directory, class, options, None)
+}
+
+/// Like [`java`], with another value for the property `kafka.release` of the `pom.xml`.
+///
+/// # Errors
+/// A dependency cannot be fetched, or the class does not compile.
+pub fn java_with_kafka_release(
+    directory: &str,
+    class: &str,
+    options: &str,
+    release: Option<&str>,
+) -> Result<Command, String> {
     let _turn = take_turn()?;
     let has_pom = sources(directory).join("pom.xml").exists();
-    let jars = jars(if has_pom { directory } else { "ecosystem/streams" }, None)?;
-    let classes = target().join("java/classes").join(directory);
+    let jars = jars(if has_pom { directory } else { "ecosystem/streams" }, release)?;
+    let classes = target().join("java/classes").join(with_release(directory, release));
     fs::create_dir_all(&classes).map_err(text)?;
     let mut compile = Command::new("javac");
     compile.args(["-J-XX:TieredStopAtLevel=1", "-d"]).arg(&classes).arg("-cp").arg(jars.join("*"));
@@ -98,11 +111,15 @@ fn sources(path: &str) -> PathBuf {
     repository().join("tests").join(path)
 }
 
+fn with_release(directory: &str, release: Option<&str>) -> String {
+    release.map_or_else(|| directory.to_owned(), |release| format!("{directory}-{release}"))
+}
+
 /// The directory with the dependencies that a directory's `pom.xml` names. `release` is the value of its
 /// property `kafka.release`, if it has that.
 fn jars(directory: &str, release: Option<&str>) -> Result<PathBuf, String> {
     let pom = sources(directory).join("pom.xml");
-    let directory = release.map_or_else(|| directory.to_owned(), |release| format!("{directory}-{release}"));
+    let directory = with_release(directory, release);
     let jars = target().join("java/jars").join(&directory);
     let fetched = jars.join("pom.xml");
     let wanted = fs::read(&pom).map_err(text)?;

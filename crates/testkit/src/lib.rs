@@ -43,7 +43,9 @@ pub use binary::{cargo, raftsman_binary};
 pub use certificates::Certificates;
 pub use cpu_starvation::CpuStarvation;
 pub use crash::{crash_below, crash_in, report_crash};
-pub use java::{ENDS_WITH_PARENT, NEWEST_KAFKA, apache_kafka, apache_kafka_release, execute, java};
+pub use java::{
+    ENDS_WITH_PARENT, NEWEST_KAFKA, apache_kafka, apache_kafka_release, execute, java, java_with_kafka_release,
+};
 pub use load::{Load, LoadOptions, LoadReport, key_of};
 pub use log_reader::{read_committed_log, read_log};
 pub use minio::Minio;

@@ -18,6 +18,8 @@ pub enum Need {
     /// A JDK and Maven.
     Jdk,
     Node,
+    /// Node.js with the pinned KafkaJS.
+    KafkaJs,
     Kcat,
     /// A Go toolchain.
     Go,
@@ -72,6 +74,7 @@ impl Need {
             Need::KafkaTools => "java",
             Need::Jdk => "jdk",
             Need::Node => "node",
+            Need::KafkaJs => "kafkajs",
             Need::Kcat => "kcat",
             Need::Go => "go",
             Need::Chromium => "chromium",

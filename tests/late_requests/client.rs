@@ -1,0 +1,106 @@
+//! Drives a program of `clients/`. It reads one command per line, and prints `ok` or the library's error for each.
+//!
+//! | Command | Effect |
+//! |---|---|
+//! | `open NAME` | Creates a producer with this transactional ID, and a consumer of the topic `input` in this group |
+//! | `commit-offset OFFSET` | Commits the offset of `input-0` |
+//! | `begin`, `commit`, `abort` | Begins or ends a transaction |
+//! | `send PARTITION VALUE` | Writes a record to the topic `NAME`, and waits for the acknowledgement |
+//! | `send-offset OFFSET` | Adds the offset of `input-0` to the transaction |
+//! | `close` | Leaves the group |
+//!
+//! The programs keep their libraries' default timeouts and retries, and never repeat a failed call.
+
+use std::collections::VecDeque;
+use std::io::{BufRead, BufReader, Write};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+
+use raftsman_testkit::{
+    Need, WAIT_TIMEOUT, execute, installed_clients, java_with_kafka_release, python, repository, require,
+};
+
+pub fn librdkafka() -> Command {
+    require(&[Need::Python]);
+    python("late_requests/clients/librdkafka.py")
+}
+
+pub fn java(release: &str) -> Command {
+    require(&[Need::Jdk]);
+    java_with_kafka_release("late_requests/clients/java", "Application", "-Xmx256m", Some(release)).unwrap()
+}
+
+/// Builds a package of `clients/go` in a directory.
+pub fn go(package: &str, directory: &Path) -> Command {
+    require(&[Need::Go]);
+    let program = directory.join(package);
+    let mut build = Command::new("go");
+    // These are the options of `compat::franz_go`, so that the tests share Go's build cache.
+    build.args(["build", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false"]);
+    build.envs([("CGO_ENABLED", "0"), ("GOGC", "400")]).arg("-o").arg(&program).arg(format!("./{package}"));
+    execute(build.current_dir(repository().join("tests/late_requests/clients/go"))).unwrap();
+    Command::new(program)
+}
+
+pub fn kafkajs() -> Command {
+    require(&[Need::KafkaJs]);
+    let mut node = Command::new("node");
+    node.arg(repository().join("tests/late_requests/clients/kafkajs.cjs"));
+    node.env("NODE_PATH", installed_clients().join("kafkajs/node_modules"));
+    node
+}
+
+/// A running program. Dropping it kills the program.
+pub struct ClientProcess {
+    child: Child,
+    results: Receiver<String>,
+    /// The commands whose results have not been read.
+    pending: VecDeque<String>,
+}
+
+impl ClientProcess {
+    pub fn spawn(mut program: Command, bootstrap_servers: &str) -> ClientProcess {
+        let mut child = program.arg(bootstrap_servers).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let output = BufReader::new(child.stdout.take().unwrap());
+        let (sender, results) = channel();
+        std::thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+        ClientProcess { child, results, pending: VecDeque::new() }
+    }
+
+    /// Runs commands, and returns the first error.
+    pub fn run(&mut self, commands: &[&str]) -> Result<(), String> {
+        self.start(commands);
+        self.finish()
+    }
+
+    /// Sends commands without waiting for their results.
+    pub fn start(&mut self, commands: &[&str]) {
+        for command in commands {
+            writeln!(self.child.stdin.as_mut().unwrap(), "{command}").unwrap();
+            self.pending.push_back((*command).to_owned());
+        }
+    }
+
+    /// Waits for the results of all started commands, and returns the first error.
+    pub fn finish(&mut self) -> Result<(), String> {
+        let mut first_error = None;
+        for command in self.pending.drain(..) {
+            let result = self.results.recv_timeout(WAIT_TIMEOUT);
+            let result = result.unwrap_or_else(|error| panic!("`{command}` has no result: {error}"));
+            println!("{command}: {result}");
+            if result != "ok" {
+                first_error.get_or_insert(format!("`{command}` failed: {result}"));
+            }
+        }
+        first_error.map_or(Ok(()), Err)
+    }
+}
+
+impl Drop for ClientProcess {
+    fn drop(&mut self) {
+        // Killing fails if the program has already ended.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
