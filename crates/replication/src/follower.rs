@@ -9,7 +9,7 @@ use crate::{Durability, LogPosition};
 
 /// How long a follower waits before it subscribes again after a rejection that may be temporary.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// How often a follower whose disk is full checks it again.
+/// How often a follower whose disk is full checks it again, and how long it still acks its last records.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How often such a follower subscribes anyway, until it learns that all its records are committed.
 const WATERMARK_CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -147,6 +147,8 @@ enum FollowerState {
     Subscribed(u32),
     /// The leader rejected the subscription. The follower subscribes again at this time.
     Backoff(MonotonicTime),
+    /// The disk is full. The follower still acks its records in this subscription, and ends it at this time.
+    Draining(u32, MonotonicTime),
     /// The disk is full. The follower checks it again at this time.
     DiskFull(MonotonicTime),
     /// The leader rejected this leader epoch. The follower waits for metadata with a later leader epoch.
@@ -225,7 +227,7 @@ impl Follower {
     /// Whether the follower needs a [`Tick`](FollowerEvent::Tick) to retry a subscription or to
     /// check its disk.
     pub fn waits(&self) -> bool {
-        matches!(self.state, FollowerState::Backoff(_) | FollowerState::DiskFull(_))
+        matches!(self.state, FollowerState::Backoff(_) | FollowerState::Draining(..) | FollowerState::DiskFull(_))
     }
 
     pub fn durability(&self) -> Durability {
@@ -299,6 +301,7 @@ impl Follower {
             }
             FollowerEvent::Tick => match self.state {
                 FollowerState::Backoff(until) if until <= now => self.subscribe(effects),
+                FollowerState::Draining(number, until) if until <= now => self.report_disk_full(now, number, effects),
                 FollowerState::DiskFull(until) if until <= now => effects.push(FollowerEffect::CheckDisk),
                 _ => {}
             },
@@ -325,8 +328,8 @@ impl Follower {
         self.state = FollowerState::Backoff(now + RETRY_DELAY);
     }
 
-    /// Tells the leader immediately that the disk is full. Otherwise commits would wait for this follower until it has
-    /// lagged for too long. The high watermark must still advance, because retention frees only committed records.
+    /// Handles a full disk. The high watermark must still advance, because retention frees only committed records. The
+    /// follower therefore acks its last records before it leaves the ISR, which may then be too small to commit them.
     fn on_disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
         let has_uncommitted = self.high_watermark < self.log.end;
         match self.state {
@@ -335,8 +338,10 @@ impl Follower {
                 if self.has_data {
                     self.raise_high_watermark(self.leaders_high_watermark, effects);
                 }
-                self.disk_full_at = now;
-                effects.push(FollowerEffect::ReportDiskFull { subscription });
+                return match self.has_data && self.high_watermark < self.log.end {
+                    true => self.state = FollowerState::Draining(subscription, now + DISK_CHECK_INTERVAL),
+                    false => self.report_disk_full(now, subscription, effects),
+                };
             }
             FollowerState::Subscribing => self.disk_full_at = now,
             FollowerState::DiskFull(_) if has_uncommitted && now >= self.disk_full_at + WATERMARK_CHECK_INTERVAL => {
@@ -346,6 +351,13 @@ impl Follower {
             _ => return,
         }
         self.state = FollowerState::DiskFull(now + DISK_CHECK_INTERVAL);
+    }
+
+    /// Without this report, commits would wait for the follower until it has lagged for too long.
+    fn report_disk_full(&mut self, now: MonotonicTime, subscription: u32, effects: &mut Vec<FollowerEffect>) {
+        self.disk_full_at = now;
+        self.state = FollowerState::DiskFull(now + DISK_CHECK_INTERVAL);
+        effects.push(FollowerEffect::ReportDiskFull { subscription });
     }
 
     fn on_data(
@@ -402,7 +414,7 @@ impl Follower {
     }
 
     fn ack(&self, effects: &mut Vec<FollowerEffect>) {
-        if let FollowerState::Subscribed(subscription) = self.state {
+        if let FollowerState::Subscribed(subscription) | FollowerState::Draining(subscription, _) = self.state {
             effects.push(FollowerEffect::Ack {
                 subscription,
                 written_offset: self.log.end,

@@ -88,6 +88,27 @@ fn a_follower_with_a_full_disk_does_not_hold_back_the_high_watermark() {
 }
 
 #[test]
+fn a_full_follower_stays_out_of_the_isr_until_it_can_write() {
+    // Without a reserve, only a failed write shows that the disk is full, so the follower keeps subscribing.
+    let disk = MemoryFs::new();
+    let cluster = Cluster::on(2, 2, BTreeMap::from([(2, Arc::new(disk.clone()) as _)]), |it| it.reserved_bytes = 0);
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    disk.set_capacity(Some(0));
+    cluster.produce(1, Acks::Leader, &["b"]).unwrap();
+    await_condition("the follower has left", || cluster.controller.partition().isr.len() == 1);
+    let partition_epoch = cluster.controller.partition().partition_epoch;
+    let received = || cluster.manager(2).metrics().replicated_in.get();
+    for _ in 0..3 {
+        let before = received();
+        await_condition("the follower has subscribed again", || received() > before);
+    }
+    assert_eq!(cluster.controller.partition().partition_epoch, partition_epoch);
+
+    disk.set_capacity(None);
+    await_condition("the follower of the idle partition is back", || cluster.controller.partition().isr.len() == 2);
+}
+
+#[test]
 fn a_stop_on_a_full_disk_is_not_clean_and_the_directory_stays_online() {
     let (mut cluster, disk) = cluster_with_memory_disk(1, |_| {});
     let batch = idempotent_batch(7, 0, "a");

@@ -306,6 +306,8 @@ impl Leader {
         }
         let flushed = request.flushed_offset.min(request.log_end_offset);
         replica.on_subscribe(key, request.log_end_offset, flushed, request.log_start_offset);
+        // A follower that lacks no record has nothing to write, so no ack could show that its disk has space.
+        replica.disk_full &= request.log_end_offset < log_end;
         replica.observe(durability, log_end, now);
         effects.push(LeaderEffect::Accept { key, from: request.log_end_offset });
         self.advance_high_watermark(now, effects);

@@ -37,7 +37,8 @@ pub(super) struct ReplicaProgress {
     last_span: Option<Duration>,
     /// Until this time, the replica counts as about to join the ISR, so the high watermark waits for it.
     joins_until: Option<MonotonicTime>,
-    /// Whether the replica's disk was full when it last reported.
+    /// Whether the replica has reported a full disk, and has neither written nor caught up since. A subscription proves
+    /// nothing, because a full follower also subscribes to learn the high watermark.
     pub disk_full: bool,
     /// The broker epoch in which the replica has subscribed to this leader with an empty log. After a restart, the
     /// broker may have other files.
@@ -105,7 +106,7 @@ impl ReplicaProgress {
 
     /// Whether the replica should join the ISR once it has caught up.
     pub fn is_wanted_in_isr(&self) -> bool {
-        self.eligible && !self.is_spare && self.key.is_some()
+        self.eligible && !self.is_spare && !self.disk_full && self.key.is_some()
     }
 
     /// Treats a new ISR member as caught up at `now`, so that it gets the full `replica.lag.time.max.ms` before it can
@@ -117,7 +118,6 @@ impl ReplicaProgress {
     pub fn on_subscribe(&mut self, key: SubscriptionKey, written: Offset, flushed: Offset, log_start: Offset) {
         self.key = Some(key);
         self.newest = Some(key);
-        self.disk_full = false;
         if self.acked.is_some_and(|acked| acked.broker_epoch != key.broker_epoch) {
             // The follower's broker has restarted, so its earlier probe responses no longer confirm this leadership.
             self.probed_before = None;
@@ -134,6 +134,7 @@ impl ReplicaProgress {
             // The log start offset may fall: if the follower restarts its log in the middle of a batch, it still
             // receives the whole batch, which begins at a lower offset.
             acked.log_start = log_start;
+            self.disk_full &= written <= acked.written;
             acked.written = acked.written.max(written);
             acked.flushed = acked.flushed.max(flushed);
         }
