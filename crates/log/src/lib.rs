@@ -119,8 +119,8 @@ pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit, PendingCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupFlush, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
-    PreviousShutdown, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub,
-    SegmentSpan, SegmentTime, TimestampLookup, Transfer,
+    PreviousShutdown, ProducerWait, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan,
+    SegmentScrub, SegmentSpan, SegmentTime, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS, TransactionMarker};

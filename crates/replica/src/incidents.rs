@@ -163,8 +163,8 @@ pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete
 pub(crate) const EMPTY_LEADER: &str =
     "their leaders have none of their records, as after an unclean election of an empty replica";
 const RETAINED: &str = "the replicas stay until deletion is resumed, and then become *-stray; to use them, reassign the partitions to this broker";
-const PRODUCERS_WAIT: &str = "idempotent producers and transactions wait briefly for a repair or another leader, \
-    because this broker may not know their last batches";
+const PRODUCERS_WAIT: &str = "idempotent producers and transactions wait for a repair or another leader, because \
+    this broker may not know their last batches; run raftsman health";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
 /// The cause of [`Incident::LeftIsr`] in a controlled shutdown. It is logged at INFO level, unless the ISR falls
 /// below `min.insync.replicas`.

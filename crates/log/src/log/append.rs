@@ -358,6 +358,7 @@ impl Log {
 
     /// Starts a new segment at `base_offset`. Nothing is synced here; the next flush does that.
     pub(super) fn roll(&mut self, base_offset: Offset, now: WallTime) -> Result<(), StorageError> {
+        let writes_snapshot = !self.lacks_producer_state();
         let active = self.segments.last_mut().expect("a log always has a segment");
         if active.base_offset == base_offset {
             return Ok(());
@@ -365,15 +366,17 @@ impl Log {
         // Write the deferred appends before rolling, because only the active segment may have any.
         active.write_deferred(&self.storage, active.size)?;
         active.seal(&self.storage, false)?;
-        let seal = active.transactions.seal(&self.storage, active.base_offset)?;
-        write_snapshot(&self.storage, base_offset, &self.producers, seal)?;
+        if writes_snapshot {
+            let seal = active.transactions.seal(&self.storage, active.base_offset)?;
+            write_snapshot(&self.storage, base_offset, &self.producers, seal)?;
+        }
         if self.config.preallocate {
             active.release_space(&self.storage)?;
         }
         let created = Segment::create(&self.storage, base_offset, now, &self.config)?;
         // All steps above can be retried after an error. The steps below have no transient errors.
         self.unsynced_side_files.extend(active.index_paths(&self.storage));
-        self.unsynced_side_files.push(snapshot_path(&self.storage, base_offset));
+        self.unsynced_side_files.extend(writes_snapshot.then(|| snapshot_path(&self.storage, base_offset)));
         if !active.is_dirty() {
             active.close_cold_file();
         }

@@ -220,6 +220,9 @@ impl Log {
             self.unsynced_side_files.extend(paths);
             self.names_changed += 1;
         }
+        if self.lacks_producer_state() {
+            return Ok(());
+        }
         let path = snapshot_path(&storage, self.log_end_offset);
         // Skip the producer snapshot if one already exists at the log end offset. It cannot be outdated, because a
         // truncation removes all snapshots above the new log end offset.

@@ -142,6 +142,7 @@ impl Log {
     pub(super) fn adopt_snapshot_after(&mut self, i: usize) -> Result<bool, StorageError> {
         let Some(snapshot) = read_snapshot(&self.storage, self.end_of_segment(i))? else { return Ok(false) };
         self.load_producers(snapshot)?;
+        self.segments[..=i].iter_mut().for_each(|segment| segment.lacks_producer_state = false);
         Ok(true)
     }
 

@@ -16,7 +16,8 @@ impl Log {
     /// makes them durable.
     ///
     /// # Errors
-    /// `Corrupt` if the batches are corrupt, or an I/O error. The log stays online.
+    /// `Corrupt` if the batches are corrupt, or an I/O error. The log stays online, unless the error interrupts the
+    /// rebuild of an incomplete producer state.
     pub fn rebuild_indexes(&mut self, base_offset: Offset) -> Result<(), ReadError> {
         self.check_online()?;
         let Ok(i) = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset) else {
@@ -34,6 +35,12 @@ impl Log {
         tracing::warn!(segment = %segment.path(&self.storage).display(), "rebuilt the indexes of a segment");
         if self.has_corrupt_transaction_index(i)? {
             self.rebuild_transactions(i)?;
+        }
+        self.segments[i].is_marked_corrupt = false;
+        if self.segments[i].lacks_producer_state {
+            self.storage.reserve_files()?;
+            let restored = list_snapshots(&self.storage).and_then(|snapshots| self.restore_producers(snapshots));
+            self.take_offline_on_error(restored)?;
         }
         Ok(())
     }

@@ -23,12 +23,6 @@ impl Log {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
     }
 
-    /// Returns the corrupt segments whose batches may be missing from the producer state. Until they
-    /// are repaired, the log may accept a duplicate of such a batch, or reject the producer's next batch.
-    pub fn segments_without_producer_state(&self) -> impl Iterator<Item = Offset> {
-        self.segments.iter().filter(|segment| segment.lacks_producer_state).map(|segment| segment.base_offset)
-    }
-
     /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart, and those
     /// in which a replay found a wrong checksum.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
@@ -158,7 +152,7 @@ impl Log {
         self.generation += 1;
         let end = self.segments[index + 1].base_offset;
         if rebuilds_transactions && self.segments[index].is_known_corrupt() && !self.active().is_known_corrupt() {
-            // A shutdown may have left a snapshot within the active segment, which lacks the repaired batches.
+            // Release 0.5.0 may have left a snapshot within the active segment, which lacks the repaired batches.
             let active_base = self.active().base_offset;
             let mut later = list_snapshots(&storage)?.into_iter().filter(|offset| *offset > active_base);
             later.try_for_each(|offset| remove_snapshot(&storage, offset))?;

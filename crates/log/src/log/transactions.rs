@@ -144,11 +144,8 @@ impl Log {
         self.producers.budget().advance_to(self.last_flush);
         self.on_high_watermark_updated(high_watermark);
         snapshot.map_or(Ok(()), |snapshot| self.load_producers(snapshot))?;
+        self.segments.iter_mut().for_each(|segment| segment.lacks_producer_state = false);
         self.replay_producers(from, &times)?;
-        for i in 0..self.segments.len() {
-            self.segments[i].lacks_producer_state =
-                self.segments[i].is_known_corrupt() && !self.has_original_snapshot(i)?;
-        }
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
         // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.
@@ -258,38 +255,32 @@ impl Log {
                     Err(error) if error.is_not_found() || (error.is_unreadable() && i + 1 < bases.len()) => {
                         self.segments[i].is_incomplete = true;
                     }
-                    replayed => replayed?,
+                    has_reached_end => self.segments[i].is_marked_corrupt |= !has_reached_end?,
                 }
             }
             if self.segments[i].is_incomplete {
-                has_missed_batches = true;
+                self.segments[i].lacks_producer_state = true;
                 self.pass_incomplete_segment(i, aborted)?;
-            } else if std::mem::take(&mut self.segments[i].needs_transaction_index) {
-                match bases.get(i + 1) {
-                    Some(end) => {
-                        self.check_index_after(i)?;
-                        self.segments[i].transactions.replace(&self.storage, bases[i], aborted)?;
-                        match self.seal_rebuilt_index(i, *end)? {
-                            Some(snapshot) if first_snapshot.is_none() => {
-                                first_snapshot = Some((*end, snapshot, self.names_changed));
-                            }
-                            Some(snapshot) => self.write_rebuilt_snapshot(*end, &snapshot)?,
-                            None => {}
-                        }
+                has_missed_batches = self.segments[i].lacks_producer_state;
+                continue;
+            }
+            has_missed_batches = has_missed_batches && !self.adopt_snapshot_after(i)?;
+            if self.segments[i].needs_transaction_index {
+                match self.replace_transaction_index(i, aborted)?.filter(|_| !has_missed_batches) {
+                    Some(snapshot) if first_snapshot.is_none() => {
+                        first_snapshot = Some((bases[i + 1], snapshot, self.names_changed));
                     }
-                    // This is the active segment. A producer snapshot at the log end predates the rebuilt transaction
-                    // index, so remove it. Closing the log writes a new one.
-                    None => {
-                        // Recovery may have invalidated the index before it removed the later segments.
-                        remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, bases[i]))?;
-                        self.segments[i].transactions = TransactionIndex::of(aborted);
-                        remove_snapshot(&self.storage, self.log_end_offset)?;
-                    }
+                    Some(snapshot) => self.write_rebuilt_snapshot(bases[i + 1], &snapshot)?,
+                    None => {}
                 }
-            } else if has_missed_batches {
-                has_missed_batches = !self.adopt_snapshot_after(i)?;
-            } else if i + 1 < bases.len() {
+                continue;
+            }
+            if !self.segments[i].is_marked_corrupt && i + 1 < bases.len() {
                 self.reconcile_snapshot_after(i)?;
+            }
+            if self.segments[i].is_marked_corrupt {
+                self.segments[i].lacks_producer_state = true;
+                has_missed_batches = !self.adopt_snapshot_after(i)?;
             }
         }
         let Some((end, snapshot, names_changed)) = first_snapshot else { return Ok(()) };
@@ -299,33 +290,49 @@ impl Log {
         self.write_rebuilt_snapshot(end, &snapshot)
     }
 
-    /// Whether a snapshot covers the batches that segment `i` lacks. A later snapshot, or one at the log end, may have
-    /// been written while they were missing.
-    fn has_original_snapshot(&self, i: usize) -> Result<bool, StorageError> {
-        let end = self.end_of_segment(i);
-        Ok(end < self.log_end_offset && read_snapshot(&self.storage, end)?.is_some())
+    /// Installs the rebuilt transaction index of segment `i`. Returns the producer snapshot to write at its end.
+    fn replace_transaction_index(
+        &mut self,
+        i: usize,
+        aborted: Vec<AbortedTransaction>,
+    ) -> Result<Option<Vec<u8>>, StorageError> {
+        let base_offset = self.segments[i].base_offset;
+        self.segments[i].needs_transaction_index = false;
+        if i + 1 < self.segments.len() {
+            self.check_index_after(i)?;
+            self.segments[i].transactions.replace(&self.storage, base_offset, aborted)?;
+            return self.seal_rebuilt_index(i, self.end_of_segment(i));
+        }
+        // Recovery may have invalidated the active segment's index before it removed the later segments.
+        remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, base_offset))?;
+        self.segments[i].transactions = TransactionIndex::of(aborted);
+        // A snapshot at the log end predates the rebuilt index. Closing the log writes a new one.
+        remove_snapshot(&self.storage, self.log_end_offset)?;
+        Ok(None)
     }
 
-    /// Compares the replayed state with the snapshot at the end of the sealed segment `i`. If they differ, the snapshot
-    /// may have been written before the repair of an earlier segment, or the replay may have read a corrupt header.
+    /// Compares the replayed state with the snapshot at the end of the sealed segment `i`. If they differ, or there is
+    /// no snapshot, the replay may have read a corrupt header, so the segment's checksums decide. Release 0.5.0 also
+    /// wrote snapshots that lack the batches of an earlier, corrupt segment.
     fn reconcile_snapshot_after(&mut self, i: usize) -> Result<(), StorageError> {
         let end = self.end_of_segment(i);
-        let Some(stored) = read_snapshot(&self.storage, end)? else { return Ok(()) };
-        let Some(seal) = stored.seal else { return Ok(()) };
-        let has_same_transactions =
-            stored.in_transactions().open_before(Offset::MAX) == self.producers.open_before(Offset::MAX);
-        if has_same_transactions && !stored.lacks_batches_of(&self.producers) {
-            return Ok(());
-        }
-        match self.segments[i].check_batches(&self.storage, end) {
-            // The next segment's transaction index depends on the open transactions, so those must not change.
-            Ok(_) if !has_same_transactions => {}
-            Ok(_) => self.write_rebuilt_snapshot(end, &encode_snapshot(&self.producers, end, seal))?,
-            Err(FindError::Storage(error)) if !error.is_not_found() && !error.is_unreadable() => return Err(error),
-            Err(_) => {
-                self.segments[i].is_marked_corrupt = true;
-                self.load_producers(stored)?;
+        let mut outdated_seal = None;
+        if let Some(stored) = read_snapshot(&self.storage, end)? {
+            let has_same_transactions =
+                stored.in_transactions().open_before(Offset::MAX) == self.producers.open_before(Offset::MAX);
+            if stored.seal.is_none() || (has_same_transactions && !stored.lacks_batches_of(&self.producers)) {
+                return Ok(());
             }
+            // The next segment's transaction index depends on the open transactions, so those must not change.
+            outdated_seal = stored.seal.filter(|_| has_same_transactions);
+        }
+        match (self.segments[i].check_batches(&self.storage, end), outdated_seal) {
+            (Ok(_), None) => {}
+            (Ok(_), Some(seal)) => self.write_rebuilt_snapshot(end, &encode_snapshot(&self.producers, end, seal))?,
+            (Err(FindError::Storage(error)), _) if !error.is_not_found() && !error.is_unreadable() => {
+                return Err(error);
+            }
+            (Err(_), _) => self.segments[i].is_marked_corrupt = true,
         }
         Ok(())
     }
@@ -418,14 +425,15 @@ impl Log {
     }
 
     /// Replays the batches of segment `i` at or after offset `from` to update the producer state. Adds the
-    /// transactions whose abort markers are among those batches to `aborted`.
+    /// transactions whose abort markers are among those batches to `aborted`. Returns false if an invalid header
+    /// has ended the replay early.
     pub(super) fn replay_segment(
         &mut self,
         i: usize,
         from: Offset,
         times: &WriteTimes,
         aborted: &mut Vec<AbortedTransaction>,
-    ) -> Result<(), StorageError> {
+    ) -> Result<bool, StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);
         let file = segment.reader(&self.storage)?;
@@ -456,6 +464,6 @@ impl Log {
             }
             scanner.skip(&header);
         }
-        Ok(())
+        Ok(matches!(scanner.header()?, Scanned::End))
     }
 }

@@ -19,7 +19,7 @@ pub struct TransactionMarker {
 }
 
 impl TransactionMarker {
-    pub(crate) fn batch(&self, now: WallTime) -> Bytes {
+    pub fn batch(&self, now: WallTime) -> Bytes {
         let TransactionMarker { producer_id, producer_epoch, committed, coordinator_epoch, .. } = *self;
         end_transaction_marker(producer_id, producer_epoch, committed, coordinator_epoch, now.0)
     }

@@ -68,7 +68,7 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
-    /// Whether the segment is known to be corrupt, and no producer snapshot is known to cover its batches.
+    /// Whether the segment is known to be corrupt, and no later producer snapshot makes up for its batches.
     pub(crate) lacks_producer_state: bool,
     /// Whether the segment was marked as corrupt before the last restart, or a replay found it to be corrupt.
     pub(crate) is_marked_corrupt: bool,

@@ -194,12 +194,6 @@ impl Findings {
             .is_some_and(|finding| finding.obstacle.as_ref().is_some_and(Obstacle::needs_operator))
     }
 
-    /// Whether the segment awaits a repair that needs no operator.
-    pub fn is_repairable(&self, key: SegmentKey) -> bool {
-        let open = self.open.lock();
-        open.get(&key).is_some_and(|finding| !finding.obstacle.as_ref().is_some_and(Obstacle::needs_operator))
-    }
-
     /// Returns the time and the segment of the next repair attempt.
     pub fn next_due(&self) -> Option<(MonotonicTime, SegmentKey)> {
         self.open.lock().iter().map(|(key, finding)| (finding.retry_at, *key)).min()

@@ -31,7 +31,7 @@ impl Partition {
         let state = self.state.lock();
         self.check_not_mirrored(&self.settings.read())?;
         let leadership = self.writable_epoch(&state, acks)?;
-        if self.awaits_producer_state(&state) && BatchHeader::parse(&records).is_ok_and(|it| it.has_producer_id()) {
+        if self.awaits_producer_state(&state, || records.clone()) {
             return Err(AppendError::NotLeaderOrFollower);
         }
         check_origin(&state.log, leadership.0, origin, &records)?;
@@ -55,7 +55,8 @@ impl Partition {
         let now = self.core.wall_time();
         let state = self.state.lock();
         let leadership = self.writable_epoch(&state, Acks::All)?;
-        if known.is_some_and(|known| known != leadership.0) || self.awaits_producer_state(&state) {
+        if known.is_some_and(|known| known != leadership.0) || self.awaits_producer_state(&state, || marker.batch(now))
+        {
             return Err(AppendError::NotLeaderOrFollower);
         }
         if let Some(skipped) = self.skip_marker_in_mirror(&state, marker, leadership.0)? {

@@ -77,9 +77,8 @@ impl Partition {
         let now = self.core.now();
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
-        let producers_wait_until = self.begin_producer_wait(&state.log);
-        state.role =
-            Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, producers_wait_until });
+        let producer_wait = self.begin_producer_wait(&state.log);
+        state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, producer_wait });
         self.apply_leader_effects(state, effects);
         self.on_log_start_moved(state);
         self.follow_remote_start(state);

@@ -39,10 +39,10 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
-use raftsman_log::{FlushTicket, Log, LogError};
+use raftsman_log::{FlushTicket, Log, LogError, ProducerWait};
 use raftsman_replication::SubscriptionKey;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
-use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 pub use self::appender::{Appender, ValidBatch};
 use self::availability::Availability;
@@ -150,8 +150,8 @@ struct LeaderRole {
     subscribers: Vec<(SubscriptionKey, Arc<SendStream>)>,
     /// The latest log start offset that was sent to the followers, or is queued to be sent.
     sent_log_start: Offset,
-    /// Set if the log lacked producer state when this leadership began.
-    producers_wait_until: Option<MonotonicTime>,
+    /// Set if the log has lacked producer state during this leadership.
+    producer_wait: Option<ProducerWait>,
 }
 
 struct FollowerRole {

@@ -2,19 +2,16 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_log::dir::QuarantineKind;
-use raftsman_log::{CopiedRange, Log, LogError, ReadError, RepairedSegment, SegmentRepair};
-use raftsman_types::{LeaderEpoch, MonotonicTime, Offset};
+use raftsman_log::{CopiedRange, Log, LogError, ProducerWait, ReadError, RepairedSegment, SegmentRepair};
+use raftsman_records::BatchHeader;
+use raftsman_types::{LeaderEpoch, Offset, ProducerId};
 
-use super::{Availability, Partition, ReplicaState, Role};
+use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::incidents::Incident;
 use crate::{AppendError, FetchError};
-
-/// How long a new leader makes producers wait for a repair. A repair can be delayed indefinitely, and the wait must end
-/// well before the default `delivery.timeout.ms` and `transaction.timeout.ms`.
-const MAX_PRODUCER_WAIT: Duration = Duration::from_secs(30);
 
 impl Partition {
     /// Schedules a check of the segment with this offset, and its repair if it is corrupt. Does not lock the replica.
@@ -68,30 +65,31 @@ impl Partition {
         self.state.lock().log.incomplete_segments().next().is_some()
     }
 
-    /// Prepares a leadership whose log may lack producer state, and returns until when producers wait at most.
-    pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<MonotonicTime> {
-        log.segments_without_producer_state().next()?;
-        // A reopened replica can become the leader before it has reported its segments.
-        self.report_corrupt_segments(log);
-        self.lacks_repairable_producer_state(log).then(|| {
+    /// Prepares a leadership whose log may lack producer state.
+    pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<ProducerWait> {
+        log.lacks_producer_state().then(|| {
+            // A reopened replica can become the leader before it has reported its segments.
+            self.report_corrupt_segments(log);
             self.incident(Incident::ProducersWait);
             // The next repair attempt transfers the leadership to an intact replica.
             self.core.findings.retry_now(self.at);
-            self.core.now() + MAX_PRODUCER_WAIT
+            let first_new_producer = ProducerId(self.core.image().next_producer_id);
+            ProducerWait { began_at: self.core.now(), began_at_wall: self.core.wall_time(), first_new_producer }
         })
     }
 
-    /// Whether producers with an ID have to wait for a repair or another leader, because the log could store a retry
-    /// twice or reject the next batch.
-    pub(super) fn awaits_producer_state(&self, state: &ReplicaState) -> bool {
-        let Role::Leader(leader) = &state.role else { return false };
-        leader.producers_wait_until.is_some_and(|until| self.core.now() < until)
-            && self.lacks_repairable_producer_state(&state.log)
+    /// Whether the first of `batches` has to wait for a repair or another leader: see [`Log::must_wait`].
+    pub(super) fn awaits_producer_state(&self, state: &ReplicaState, batches: impl FnOnce() -> Bytes) -> bool {
+        let Role::Leader(LeaderRole { producer_wait: Some(wait), .. }) = &state.role else { return false };
+        BatchHeader::parse(&batches()).is_ok_and(|header| state.log.must_wait(&header, wait, self.core.now()))
     }
 
-    fn lacks_repairable_producer_state(&self, log: &Log) -> bool {
-        log.segments_without_producer_state()
-            .any(|base_offset| self.core.findings.is_repairable((self.at, base_offset)))
+    /// Updates a leader's wait after a repair, whose replay can also find that another segment is corrupt.
+    fn update_producer_wait(&self, state: &mut ReplicaState) {
+        if let Role::Leader(leader) = &mut state.role {
+            let running = leader.producer_wait.filter(|_| state.log.lacks_producer_state());
+            leader.producer_wait = running.or_else(|| self.begin_producer_wait(&state.log));
+        }
     }
 
     /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].
@@ -124,6 +122,7 @@ impl Partition {
             return Ok(false);
         }
         state.swaps += 1;
+        self.update_producer_wait(&mut state);
         self.report_corrupt_segments(&state.log);
         state.readers.wake();
         drop(state);

@@ -1,15 +1,19 @@
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use raftsman_log::fs::FileSystem;
-use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
+use raftsman_log::{PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS};
 use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord};
-use raftsman_types::Offset;
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
-use super::cluster::{AT, Cluster, WAIT_TIMEOUT, await_condition, idempotent_batch};
+use super::cluster::{AT, Cluster, WAIT_TIMEOUT, await_condition, idempotent_batch, now_ms};
 use super::moving_directories::broker::Broker;
 use crate::{Acks, AppendError, AppendOrigin, Appended, ReplicaConfig};
 
@@ -54,7 +58,11 @@ fn an_idle_log_gives_up_its_oldest_producers_when_the_budget_shrinks() {
     assert!(!append(59, 0).duplicate);
 }
 
-fn limit_segments_to_four_batches(image: &mut MetadataImage) {
+const FIRST_NEW_PRODUCER: i64 = 1000;
+
+/// Limits segments to four batches, and allocates producer IDs.
+fn prepare(image: &mut MetadataImage) {
+    image.next_producer_id = FIRST_NEW_PRODUCER;
     let (key, value) = ("internal.segment.bytes".into(), Some("1100".into()));
     image.replay_record(&MetadataRecord::SetConfig { resource: ConfigResource::topic("orders"), key, value });
 }
@@ -67,7 +75,7 @@ fn append_large(cluster: &Cluster, leader: i32, sequence: i32) -> Result<Appende
 /// Stops two brokers, and restarts broker 2 without any trace of producer 9's last two batches (sequences 2 and 3).
 fn restarted_with_missing_batches() -> Cluster {
     let mut cluster = Cluster::start(2, 1);
-    cluster.controller.change(limit_segments_to_four_batches);
+    cluster.controller.change(prepare);
     for sequence in 0..4 {
         cluster.committed(1, append_large(&cluster, 1, sequence).unwrap(), WAIT_TIMEOUT).unwrap();
     }
@@ -101,7 +109,7 @@ fn a_leader_with_missing_batches_stores_no_retry_twice() {
 /// Restarts a broker without the second of three segments and without `more_files`. Nothing repairs the segment.
 fn restarted_without_segment(more_files: &[&str]) -> Broker {
     let mut broker = Broker::start();
-    broker.change(limit_segments_to_four_batches);
+    broker.change(prepare);
     for _ in 0..9 {
         broker.produce(&"x".repeat(200));
     }
@@ -115,21 +123,59 @@ fn restarted_without_segment(more_files: &[&str]) -> Broker {
     broker
 }
 
-fn append_as_new_producer(broker: &Broker) -> Result<Offset, AppendError> {
-    let appended = broker.replicas.manager().append(AT, idempotent_batch(9, 0, "new"), Acks::All, AppendOrigin::Client);
-    appended.map(|appended| appended.base_offset)
+fn append_first_batch(broker: &Broker, producer: i64, timestamp: i64) -> Result<Offset, AppendError> {
+    let mut builder = BatchBuilder::new(Compression::None).producer(ProducerId(producer), ProducerEpoch(0), 0);
+    let batch = builder.append(timestamp, None, None, &[]).build(0, LeaderEpoch::NONE);
+    broker.replicas.manager().append(AT, batch, Acks::All, AppendOrigin::Client).map(|appended| appended.base_offset)
 }
 
 #[test]
-fn producers_wait_30_seconds_at_most_for_a_delayed_repair() {
+fn only_possible_retries_wait_for_a_delayed_repair() {
+    let earlier = now_ms();
     let broker = restarted_without_segment(&["00000000000000000008.snapshot"]);
-    broker.clock.0.fetch_add(29_000, Ordering::Relaxed);
-    assert_eq!(append_as_new_producer(&broker), Err(AppendError::NotLeaderOrFollower));
-    broker.clock.0.fetch_add(1000, Ordering::Relaxed);
-    assert_eq!(append_as_new_producer(&broker), Ok(9));
+    let later = now_ms() + 1;
+    assert_eq!(append_first_batch(&broker, FIRST_NEW_PRODUCER, earlier), Ok(9));
+    broker.clock.0.fetch_add(RETRY_WINDOW_MS.unsigned_abs() - 60_000, Ordering::Relaxed);
+    assert_eq!(append_first_batch(&broker, 9, later), Err(AppendError::NotLeaderOrFollower));
+    broker.clock.0.fetch_add(60_000, Ordering::Relaxed);
+    assert_eq!(append_first_batch(&broker, 9, earlier), Err(AppendError::NotLeaderOrFollower));
+    assert_eq!(append_first_batch(&broker, 9, later), Ok(10));
 }
 
 #[test]
 fn producers_do_not_wait_if_a_snapshot_covers_the_missing_batches() {
-    assert_eq!(append_as_new_producer(&restarted_without_segment(&[])), Ok(9));
+    assert_eq!(append_first_batch(&restarted_without_segment(&[]), 9, now_ms()), Ok(9));
+}
+
+/// Random producers write to the only replica. One header is then corrupt, which hides the later batches of its segment.
+#[test]
+fn no_retry_is_stored_twice_if_no_copy_is_intact() {
+    for seed in 0..4 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut cluster = Cluster::start(1, 1);
+        cluster.controller.change(|image| image.next_producer_id = FIRST_NEW_PRODUCER);
+        let values = Vec::from_iter((0..random.random_range(3..9)).map(|producer| format!("value {producer}")));
+        let batches = Vec::from_iter((0..).zip(&values).map(|(producer, value)| idempotent_batch(producer, 0, value)));
+        let append = |cluster: &Cluster, i: usize| {
+            let appended = cluster.manager(1).append(AT, batches[i].clone(), Acks::All, AppendOrigin::Client)?;
+            cluster.committed(1, appended, WAIT_TIMEOUT)
+        };
+        (0..batches.len()).for_each(|i| append(&cluster, i).unwrap());
+        cluster.stop(1);
+        let (directory, lost) = (cluster.path(1).join("orders-0"), random.random_range(0..batches.len() - 1));
+        let segment = directory.join(format!("{:020}.log", 0));
+        let magic_position = (lost * batches[0].len() + 16) as u64;
+        fs::File::options().write(true).open(segment).unwrap().write_all_at(&[9], magic_position).unwrap();
+        fs::remove_file(directory.join(format!("{:020}.snapshot", batches.len()))).unwrap();
+        cluster.boot(1);
+        cluster.controller.elect(1, &[1]);
+        let is_unrecoverable = || cluster.manager(1).repair_status().findings.iter().any(|it| it.is_unrecoverable);
+        await_condition("no copy is intact", is_unrecoverable);
+        (0..batches.len()).for_each(|i| _ = append(&cluster, i));
+        cluster.block_on(1, cluster.manager(1).skip_corrupt(AT, 0..Offset::MAX));
+        (0..batches.len()).for_each(|i| append(&cluster, i).unwrap());
+        let mut stored = cluster.values(1);
+        stored.sort();
+        assert_eq!(stored, values, "seed {seed}");
+    }
 }

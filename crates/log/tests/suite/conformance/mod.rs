@@ -40,6 +40,7 @@ mod repair;
 mod repaired_producers;
 mod replicas;
 mod retention;
+mod retried_batches;
 mod rig;
 mod rolling;
 mod scrubbing;

@@ -26,7 +26,7 @@ fn filled(batches: i64) -> Rig {
 }
 
 /// Closes the log, and returns its end offset.
-fn close(rig: &mut Rig) -> Offset {
+pub fn close(rig: &mut Rig) -> Offset {
     let end = rig.log.log_end_offset();
     rig.log.flush(NOW).expect("flushed");
     rig.log.on_recovery_point_checkpointed(end).expect("noted");
@@ -34,16 +34,16 @@ fn close(rig: &mut Rig) -> Offset {
     end
 }
 
-fn restart(rig: &mut Rig) {
+pub fn restart(rig: &mut Rig) {
     let end = close(rig);
     open_for_repair(rig, PreviousShutdown::Clean, end).expect("opened");
 }
 
-fn base_offsets(rig: &Rig, suffix: &str) -> Vec<Offset> {
+pub fn base_offsets(rig: &Rig, suffix: &str) -> Vec<Offset> {
     rig.file_names(suffix).iter().map(|name| name.trim_end_matches(suffix).parse().expect("an offset")).collect()
 }
 
-fn remove_snapshots_above(rig: &Rig, offset: Offset) {
+pub fn remove_snapshots_above(rig: &Rig, offset: Offset) {
     for offset in base_offsets(rig, ".snapshot").into_iter().filter(|it| *it > offset) {
         rig.fs.remove_file(&Path::new(DIRECTORY).join(format!("{offset:020}.snapshot"))).expect("removed");
     }
@@ -60,7 +60,7 @@ fn sequences(rig: &Rig) -> Vec<(ProducerId, i32)> {
 }
 
 /// Appends batches without a producer ID, or restarts the log after a shutdown or a kill.
-fn random_step(rig: &mut Rig, random: &mut StdRng) {
+pub fn random_step(rig: &mut Rig, random: &mut StdRng) {
     match random.random_range(0..3) {
         0 => (0..random.random_range(1..12)).for_each(|seed| _ = rig.append(batch(3, seed), 0)),
         1 => restart(rig),
@@ -113,24 +113,33 @@ fn the_producer_state_is_complete_or_known_to_be_incomplete_in_random_histories(
         }
         open_for_repair(&mut rig, PreviousShutdown::Clean, 2 * batches).unwrap();
         for _ in 0..random.random_range(1..5) {
-            assert_eq!(rig.log.segments_without_producer_state().next().is_none(), has_snapshots, "seed {seed}");
+            assert_eq!(rig.log.lacks_producer_state(), !has_snapshots, "seed {seed}");
             assert_eq!(sequences(&rig) == sequences(&source), has_snapshots, "seed {seed}");
             random_step(&mut rig, random);
         }
         repair_with_fault(&mut rig, &source, base_offset, (random.random_range(0..80), FULL), MemoryFs::kill);
         for _ in 0..4 {
-            assert_eq!(rig.log.segments_without_producer_state().next(), None, "seed {seed}");
+            assert!(!rig.log.lacks_producer_state(), "seed {seed}");
             assert_eq!(sequences(&rig), sequences(&source), "seed {seed}");
             random_step(&mut rig, random);
         }
     }
 }
 
-/// A log whose first segment lost batches and their snapshot, and that has written snapshots since.
+/// A log whose first segment lost batches and their snapshot. The later snapshots lack those batches, as if release
+/// 0.5.0 had written them since.
 fn written_while_corrupt() -> Rig {
-    let mut rig = filled(24);
+    let (mut rig, mut forgetful) = (filled(24), Rig::new(small_segments()));
+    let end = base_offsets(&rig, ".log")[1];
+    for i in 0..24 {
+        let is_lost = (4..end).contains(&(2 * i));
+        let (id, epoch, sequence) = if is_lost { (-1, -1, -1) } else { (i / 3, 0, 2 * (i % 3) as i32) };
+        forgetful.append(producer_batch(id, epoch, sequence, 2), 0);
+    }
+    close(&mut forgetful);
     rig.file(&format!("{:020}.log", 0)).set_length(200).expect("truncated");
     remove_snapshots_above(&rig, 0);
+    forgetful.file_names(".snapshot")[1..].iter().for_each(|name| rig.replace(name, &forgetful.content(name)));
     open_for_repair(&mut rig, PreviousShutdown::Clean, 48).expect("opened");
     rig.append_batches(10, 3);
     restart(&mut rig);
@@ -168,7 +177,7 @@ fn a_shutdown_does_not_hide_that_the_last_segment_lacks_producer_state() {
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 6).unwrap();
     drop(scanned(&mut rig.log, 0));
     restart(&mut rig);
-    assert_eq!(Vec::from_iter(rig.log.segments_without_producer_state()), [0]);
+    assert!(rig.log.lacks_producer_state());
 
     let repair = scanned(&mut rig.log, 0);
     repair_from(&mut rig.log, repair, &source.log).unwrap();
@@ -192,4 +201,14 @@ fn the_replay_after_a_repair_prefers_a_snapshot_to_a_corrupt_header() {
     }
     restart(&mut rig);
     assert_eq!(sequences(&rig), sequences(&source));
+}
+
+#[test]
+fn a_truncation_notices_that_its_replay_has_ended_at_a_corrupt_header() {
+    let mut rig = filled(6);
+    restart(&mut rig);
+    rig.file(&format!("{:020}.log", 0)).write_all_at(&[9], 16).unwrap();
+    rig.log.truncate_to(10).unwrap();
+    assert!(rig.log.lacks_producer_state());
+    assert_eq!(Vec::from_iter(rig.log.corrupt_segments()), [0]);
 }
