@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::error::LinkError;
 use crate::late_commits::known_late_commits;
-use crate::rewind::lower_offsets;
+use crate::rewind::{cap_offsets, lower_offsets};
 use crate::round::{Round, wait_for_next_round};
 use crate::rules::account::{SourceUse, known_growth, source_use};
 use crate::rules::progress::local_step;
@@ -36,6 +36,7 @@ pub(crate) async fn advance(running: Arc<RunningLink>) {
                 );
             }
             lower_offsets(&running, &image, &mut sync.updates).await;
+            cap_offsets(&running, &image, &sync.updates).await;
             if let Err(error) = round.send(sync).await {
                 tracing::info!(link = %running.name, "storing the link's progress will be retried: {error}");
             }

@@ -243,7 +243,13 @@ impl OffsetCopier {
                 && self.restarted.contains_key(&topic.id)
                 && reports_of(status, &topic.name).is_some_and(|reports| reports.iter().all(|it| it.is_verified))
         });
-        verified.map(|(topic, mirror)| RewoundTopic { topic_id: topic.id.0, mirror_epoch: mirror.epoch }).collect()
+        verified
+            .map(|(topic, mirror)| RewoundTopic {
+                topic_id: topic.id.0,
+                mirror_epoch: mirror.epoch,
+                ..Default::default()
+            })
+            .collect()
     }
 
     /// Keeps the offsets of partitions that are known to match the source, and caps them at the copy's high watermark.

@@ -1,7 +1,8 @@
 //! The broker's side of a rewind. A broker reads the source for the controller's decision, and the link coordinator
-//! lowers the group offsets. The leaders truncate their logs in the `leader` module.
+//! lowers the group offsets, as it does in a failover. The leaders truncate their logs in the `leader` module.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use raftsman_metadata::{LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
@@ -17,6 +18,8 @@ use crate::running::{LinkHost, RunningLink};
 use crate::source::Source;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// How long a failover waits for the group coordinators.
+const MAX_FAILOVER_WAIT: Duration = Duration::from_secs(5);
 
 /// Adds the source's topics to a `rewind` request, with their offsets and their history.
 pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
@@ -58,7 +61,8 @@ pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, upd
         let mirror = image.mirrors.get(&TopicId(update.topic_id));
         mirror.is_some_and(|it| it.state == LinkState::Truncating) && update.state == LinkState::Following.code()
     };
-    let topic = |it: &MirrorUpdate| RewoundTopic { topic_id: it.topic_id, mirror_epoch: it.mirror_epoch };
+    let topic =
+        |it: &MirrorUpdate| RewoundTopic { topic_id: it.topic_id, mirror_epoch: it.mirror_epoch, ..Default::default() };
     let rewound: Vec<_> = updates.iter().filter(|it| ends_rewind(it)).map(topic).collect();
     let waits = match rewound.is_empty() {
         true => Vec::new(),
@@ -68,6 +72,28 @@ pub(crate) async fn lower_offsets(link: &RunningLink, image: &MetadataImage, upd
     };
     updates.retain(|update| waits.is_empty() || !ends_rewind(update));
     *link.rewind_notes.lock() = waits;
+}
+
+/// Lowers the group offsets that are beyond the log end of a topic whose failover `updates` would complete. A mirror
+/// topic that has lost its tail has such offsets, and the group would skip the first new records. A failover must be
+/// possible without the group coordinators, so this is tried only once.
+pub(crate) async fn cap_offsets(link: &RunningLink, image: &MetadataImage, updates: &[MirrorUpdate]) {
+    let ending = updates.iter().filter(|update| update.state == LinkState::FailedOver.code());
+    let topics = Vec::from_iter(ending.map(|update| RewoundTopic {
+        topic_id: update.topic_id,
+        mirror_epoch: update.mirror_epoch,
+        failover_ends: update.ends.iter().map(|end| end.end_offset).collect(),
+    }));
+    if topics.is_empty() {
+        return;
+    }
+    let why = match tokio::time::timeout(MAX_FAILOVER_WAIT, rewind_group_offsets(&link.host, image, topics)).await {
+        Ok(Ok(waiting)) if waiting.is_empty() => return,
+        Ok(Ok(waiting)) => format!("the group {} has members", waiting[0].subject),
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "a group coordinator did not respond".to_owned(),
+    };
+    tracing::warn!(link = %link.name, "the failover may leave group offsets beyond the end of a log, so check them with `raftsman groups describe`: {why}");
 }
 
 /// Asks all group coordinators to lower the offsets. Returns a note for each group whose members prevent that.

@@ -199,19 +199,38 @@ pub struct RewoundTopic {
     pub topic_id: Uuid,
     /// Version 0.
     pub mirror_epoch: i64,
+    /// Version 0, tag 0.
+    pub failover_ends: Vec<i64>,
 }
 
 impl RewoundTopic {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { topic_id: r.uuid()?, mirror_epoch: r.i64()? };
-        r.skip_tagged_fields()?;
+        let mut value = Self { topic_id: r.uuid()?, mirror_epoch: r.i64()?, failover_ends: Vec::new() };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.failover_ends = r.array(true, 8, Reader::i64)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.i64(self.mirror_epoch);
-        w.uvarint(0);
+        let has_failover_ends = !self.failover_ends.is_empty();
+        w.uvarint(u32::from(has_failover_ends));
+        if has_failover_ends {
+            w.tagged_field(0, |w| {
+                w.array(&self.failover_ends, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

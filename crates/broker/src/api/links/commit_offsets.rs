@@ -101,10 +101,11 @@ pub async fn handle(
     Ok(response)
 }
 
-/// Rewinding a cluster link truncates its mirror topics, so committed offsets may lie beyond the new log end. Lowers
-/// such offsets to the truncation points, for all groups that this broker coordinates.
+/// Rewinding a cluster link truncates its mirror topics, so committed offsets may lie beyond the new log end. So may
+/// those of a mirror topic that has lost its tail before a failover. Lowers such offsets to the log ends, for all groups
+/// that this broker coordinates.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
-    let epochs: BTreeMap<_, _> = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect();
+    let topics: BTreeMap<_, _> = topics.iter().map(|it| (it.topic_id, it)).collect();
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
     let mut response = CommitLinkOffsetsResponse { error_code: error.code(), ..Default::default() };
     for listed in groups {
@@ -115,9 +116,14 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
         let mut lowered = Vec::new();
         for ((topic_id, partition), (progress, _)) in stored {
             let Some(mirror) = image.mirrors.get(&TopicId(topic_id)) else { continue };
-            let is_rewound = mirror.state == LinkState::Truncating && epochs.get(&topic_id) == Some(&mirror.epoch);
-            let common = progress.within(0..mirror.offsets_of(partition).common_end);
-            if is_rewound && progress.position() > common.position() {
+            let Some(topic) = topics.get(&topic_id).filter(|it| it.mirror_epoch == mirror.epoch) else { continue };
+            let end = match (mirror.state, topic.failover_ends.get(partition as usize).copied()) {
+                (LinkState::Truncating, _) => mirror.offsets_of(partition).common_end,
+                (LinkState::Aborting, Some(end @ 0..)) => end,
+                _ => continue,
+            };
+            let common = progress.within(0..end);
+            if progress.position() > common.position() {
                 let GroupProgress { offset, finished_bounds } = common;
                 lowered.push(LinkedOffset { topic_id, partition, offset, finished_bounds, ..Default::default() });
             }
@@ -253,6 +259,7 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
             partition_index: it.partition,
             start_offset: it.offset,
             finished_ranges: GroupProgress::of(it).finished().map(range).collect(),
+            ..Default::default()
         };
         let topics = by_topic.filter_map(|all| {
             let topic_name = Str::copy_from(&image.topic(TopicId(all[0].topic_id))?.name);
