@@ -42,8 +42,8 @@ pub use admin::{
     GroupMember, Jobs, ListedOffset, LogDirDescription, MemberTarget, NewTopic, NodeDescription, NodeVersions,
     OffsetAt, ProducerDescription, QuorumDescription, QuorumEndpoint, QuorumReplica, QuotaEntity, QuotaFilter,
     ReadRecords, ReadRequest, Reassignment, RegisteredBroker, ReplicaSize, ResourceKind, ScramDescription,
-    ShareGroupDescription, ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks,
-    TransactionDescription, TransactionFilter, TransactionListing, UserScram, WaitingRecords,
+    ShareGroupDescription, ShareOffset, SharePosition, StreamsGroupDescription, StreamsMember, StreamsSubtopology,
+    StreamsTasks, TransactionDescription, TransactionFilter, TransactionListing, UserScram, WaitingRecords,
 };
 pub use admin::{Adjustment, MaintenanceAction, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
 pub use assignor::Assignor;

@@ -1,7 +1,8 @@
 //! Which of a queue's dead letters are *handled*: redriven, skipped or purged.
 //!
 //! The *record* is the state of the share group `QUEUE.redrive`. It lacks at most the last batch of a redrive, which
-//! is in the `journal`.
+//! is in the `journal`. Both have the leader epoch in which their offsets were read, because new dead letters reuse the
+//! offsets that the topic loses in a power loss or an unclean election.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,9 +11,9 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use raftsman_client::dead_letter::Origin;
 use raftsman_client::scan::{ScanOptions, read_piece};
-use raftsman_client::{Client, ClientError, ReadRequest};
+use raftsman_client::{Client, ClientError, ReadRequest, SharePosition};
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, LeaderEpoch, TopicPartition};
 
 use crate::journal::Entry;
 use crate::offset_set::OffsetSet;
@@ -33,12 +34,21 @@ pub struct DeadLetters {
 #[derive(Debug, Default)]
 pub(crate) struct Partition {
     end: i64,
+    /// The leader epoch in which `end` was read.
+    pub epoch: Option<i32>,
     /// Includes the offsets below the log start.
     pub handled: OffsetSet,
     /// Whether the journal has a batch.
     pub is_journaled: bool,
-    /// Whether the record has offsets that the log has lost, and that later dead letters will get.
+    /// Whether the record has offsets beyond the log end, which later dead letters will get.
     is_ahead: bool,
+}
+
+/// A partition in the record.
+#[derive(Default)]
+struct Recorded {
+    offsets: OffsetSet,
+    epoch: Option<i32>,
 }
 
 impl DeadLetters {
@@ -59,14 +69,19 @@ impl DeadLetters {
             && unless(ErrorCode::GroupIdNotFound, client.describe_share_group(&group).await)?.is_none();
         let mut partitions = BTreeMap::new();
         for (at, log) in log_ranges(client, topic).await? {
-            let entry = journal.as_ref().and_then(|entries| Entry::decode(&entries.get(&at)?.1)).unwrap_or_default();
+            let noted = journal.as_ref().and_then(|entries| entries.get(&at));
+            let entry = noted.and_then(|(_, text)| Entry::decode(text)).unwrap_or_default();
             let is_journaled = !entry.batch.is_empty();
-            let mut handled = record.remove(&at).unwrap_or_default();
-            for range in entry.copy.into_iter().filter(|_| is_deleted).chain([entry.batch, 0..log.start]) {
-                handled.insert(range);
-            }
+            let Recorded { offsets: mut handled, epoch } = record.remove(&at).unwrap_or_default();
+            handled.truncate(lost_from(client, &at, epoch, log.epoch).await?);
             let is_ahead = handled.truncate(log.end);
-            partitions.insert(at, Partition { end: log.end, handled, is_journaled, is_ahead });
+            let epoch = noted.filter(|_| is_journaled || is_deleted).and_then(|(offset, _)| offset.leader_epoch);
+            let end = lost_from(client, &at, epoch, log.epoch).await?.min(log.end);
+            for range in entry.copy.into_iter().filter(|_| is_deleted).chain([entry.batch]) {
+                handled.insert(range.start..range.end.min(end));
+            }
+            handled.insert(0..log.start);
+            partitions.insert(at, Partition { end: log.end, epoch: log.epoch, handled, is_journaled, is_ahead });
         }
         Ok(DeadLetters { group, partitions, may_read_journal: journal.is_some() })
     }
@@ -144,8 +159,9 @@ impl DeadLetters {
     /// Whether somebody else has added to the record.
     pub(crate) async fn is_outdated(&self, client: &Client) -> Result<bool, ClientError> {
         Ok(read_record(client, &self.group).await?.iter().any(|(at, stored)| {
-            let lacks =
-                |own: &Partition| stored.ranges().iter().any(|it| own.handled.gaps(it.clone()).next().is_some());
+            let lacks = |own: &Partition| {
+                stored.offsets.ranges().iter().any(|it| own.handled.gaps(it.clone()).next().is_some())
+            };
             self.partitions.get(at).is_some_and(lacks)
         }))
     }
@@ -155,10 +171,16 @@ impl DeadLetters {
         if !self.may_read_journal {
             return Ok(false);
         }
-        Ok(client.offsets_with_metadata(&queue.journal_group(), true).await?.iter().any(|(at, (_, text))| {
-            let Range { start, end } = Entry::decode(text).unwrap_or_default().batch;
-            self.partitions.get(at).is_some_and(|own| own.handled.gaps(start..end.min(own.end)).next().is_some())
-        }))
+        for (at, (offset, text)) in client.offsets_with_metadata(&queue.journal_group(), true).await? {
+            let Range { start, end } = Entry::decode(&text).unwrap_or_default().batch;
+            let Some(own) = self.partitions.get(&at) else { continue };
+            if let Some(lacking) = own.handled.gaps(start..end.min(own.end)).next()
+                && lacking.start < lost_from(client, &at, offset.leader_epoch, own.epoch).await?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     pub(crate) async fn store_all(&mut self, client: &Client) -> Result<(), ClientError> {
@@ -182,22 +204,34 @@ impl DeadLetters {
         };
         let finished =
             Vec::from_iter(later.iter().map(|it| FinishedRange { first_offset: it.start, last_offset: it.end - 1 }));
-        let starts = [(at.clone(), start)].into();
-        client.write_share_offsets(&self.group, &starts, [(at.clone(), finished)].into(), !partition.is_ahead).await?;
+        let position = SharePosition { start, finished, log_epoch: partition.epoch };
+        client.write_share_offsets(&self.group, [(at.clone(), position)].into(), !partition.is_ahead).await?;
         partition.is_ahead = false;
         Ok(())
     }
 }
 
-async fn read_record(client: &Client, group: &str) -> Result<BTreeMap<TopicPartition, OffsetSet>, ClientError> {
+/// The offset from which the log in the leader epoch `current` has other records than it had in `epoch`.
+async fn lost_from(
+    client: &Client,
+    at: &TopicPartition,
+    epoch: Option<i32>,
+    current: Option<i32>,
+) -> Result<i64, ClientError> {
+    let Some(epoch) = epoch.filter(|_| epoch < current) else { return Ok(i64::MAX) };
+    Ok(client.epoch_end(at, LeaderEpoch(epoch)).await?.map_or(i64::MAX, |(_, end)| end))
+}
+
+async fn read_record(client: &Client, group: &str) -> Result<BTreeMap<TopicPartition, Recorded>, ClientError> {
     let partitions = unless(ErrorCode::GroupIdNotFound, client.share_partitions(group, true).await)?;
-    let mut record = BTreeMap::<_, OffsetSet>::new();
+    let mut record = BTreeMap::new();
     for (at, stored) in partitions.unwrap_or_default() {
-        let handled = record.entry(at).or_default();
-        handled.insert(0..stored.start_offset);
+        let mut offsets = OffsetSet::default();
+        offsets.insert(0..stored.start_offset);
         for [start, end] in stored.finished_bounds.unwrap_or_default().as_chunks().0 {
-            handled.insert(*start..*end);
+            offsets.insert(*start..*end);
         }
+        record.insert(at, Recorded { offsets, epoch: (stored.log_epoch >= 0).then_some(stored.log_epoch) });
     }
     Ok(record)
 }

@@ -1,5 +1,5 @@
 //! The journal of a queue's redrives: the offset metadata of a consumer group, which a transaction can write. The
-//! offsets themselves are -1, so that the group has no lag.
+//! offsets themselves are -1, so that the group has no lag. Their leader epochs are those of the entries.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

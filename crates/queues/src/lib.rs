@@ -14,7 +14,7 @@ use raftsman_client::ClientError;
 
 pub use dead_letters::{DeadLetters, Selection};
 pub use journal::reset_journal;
-pub use queue::{Queue, default_dead_letter_topic, existing_topic, log_ranges, resource, value};
+pub use queue::{LogRange, Queue, default_dead_letter_topic, existing_topic, log_ranges, resource, value};
 pub use redrive::{Redrive, RedriveOptions, Tally};
 pub use status::{Status, list};
 

@@ -1,11 +1,11 @@
 //! Finds the parts of a queue: a share group with its settings and topics.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::{
-    Client, ClientError, ConfigEntry, ConfigResource, ConfigSource, OffsetAt, ResourceKind, TopicMetadata,
+    Client, ClientError, ConfigEntry, ConfigResource, ConfigSource, OffsetAt, ResourceKind, SharePosition,
+    TopicMetadata,
 };
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_settings::group;
@@ -86,9 +86,9 @@ impl Queue {
     /// Stores the offsets that the first worker would get, so that the brokers monitor the queue before that.
     pub async fn complete(&self, client: &Client) -> Result<(), QueueError> {
         if self.lacks_offsets {
-            let starts: BTreeMap<_, _> =
-                log_ranges(client, &self.name).await?.into_iter().map(|(at, log)| (at, log.start)).collect();
-            match client.write_share_offsets(&self.name, &starts, BTreeMap::new(), true).await {
+            let logs = log_ranges(client, &self.name).await?.into_iter();
+            let starts = logs.map(|(at, log)| (at, log.position(log.start)));
+            match client.write_share_offsets(&self.name, starts.collect(), true).await {
                 // A worker has started meanwhile.
                 Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => {}
                 written => written?,
@@ -119,8 +119,23 @@ pub async fn existing_topic(client: &Client, name: &str) -> Result<Option<TopicM
     }
 }
 
+/// The offsets in a partition, and the leader epoch in which they were read.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct LogRange {
+    pub start: i64,
+    pub end: i64,
+    pub epoch: Option<i32>,
+}
+
+impl LogRange {
+    /// The position of a share group that starts at this offset of the log.
+    pub fn position(&self, start: i64) -> SharePosition {
+        SharePosition { start, finished: Vec::new(), log_epoch: self.epoch }
+    }
+}
+
 /// The offsets in each partition of a topic.
-pub async fn log_ranges(client: &Client, topic: &str) -> Result<BTreeMap<TopicPartition, Range<i64>>, QueueError> {
+pub async fn log_ranges(client: &Client, topic: &str) -> Result<BTreeMap<TopicPartition, LogRange>, QueueError> {
     ranges_of(client, partitions(client, topic).await?).await
 }
 
@@ -133,7 +148,7 @@ pub(crate) async fn partitions(client: &Client, topic: &str) -> Result<Vec<Topic
 pub(crate) async fn ranges_of(
     client: &Client,
     partitions: Vec<TopicPartition>,
-) -> Result<BTreeMap<TopicPartition, Range<i64>>, QueueError> {
+) -> Result<BTreeMap<TopicPartition, LogRange>, QueueError> {
     let (starts, ends) = tokio::join!(
         client.list_offsets(partitions.clone(), OffsetAt::Earliest),
         client.list_offsets(partitions, OffsetAt::Latest)
@@ -142,7 +157,7 @@ pub(crate) async fn ranges_of(
     for ((at, start), end) in starts.into_iter().zip(ends.into_values()) {
         let unknown = || QueueError::Message(format!("the offsets of {at} are unknown; see `raftsman health`"));
         let (start, end) = start?.zip(end?).ok_or_else(unknown)?;
-        ranges.insert(at, start.offset.min(end.offset)..end.offset);
+        ranges.insert(at, LogRange { start: start.offset.min(end.offset), end: end.offset, epoch: end.leader_epoch });
     }
     Ok(ranges)
 }

@@ -3,11 +3,13 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use raftsman_coordinator::groups::NewSharePartitions;
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, ShareState, Stored};
+use raftsman_coordinator::share_state::{
+    Action, Change, EpochHistory, Key, NOT_BEGUN, Reply, Request, ShareState, Stored,
+};
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_net::runtime::boxed;
 use raftsman_replica::{ReplicaManager, SystemClock};
-use raftsman_types::{BrokerId, ErrorCode};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
@@ -121,9 +123,8 @@ impl ShareStateService {
         let read = Request { key, action: Action::Read { leader_epoch: 0 } };
         let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;
         if stored.start == NOT_BEGUN {
-            let state_epoch = stored.state_epoch;
-            let change =
-                Change { state_epoch, leader_epoch: 0, start: 0, finished_count: 0, log_start: 0, batches: Vec::new() };
+            let history = EpochHistory::of_epoch(LeaderEpoch(0));
+            let change = Change { state_epoch: stored.state_epoch, history, start: 0, ..Change::default() };
             self.ask(&Request { action: Action::Write(change), ..read }, Duration::ZERO).await?;
         }
         Ok(())

@@ -1,7 +1,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, StateBatch, Stored};
+use raftsman_coordinator::share_state::{
+    Action, Change, EpochHistory, Key, NOT_BEGUN, Reply, Request, StateBatch, Stored,
+};
 use raftsman_protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize, read_share_group_state as read,
     read_share_group_state_summary as summary, write_share_group_state as write,
@@ -17,8 +19,13 @@ const TIMEOUT: Duration = Duration::from_secs(8);
 pub(crate) async fn ask_share_state(peers: &Peers, broker: BrokerId, request: &Request) -> Reply {
     let Key { group, topic, partition } = request.key.clone();
     match &request.action {
-        Action::Initialize { state_epoch, start } => {
-            let data = initialize::PartitionData { partition, state_epoch: *state_epoch, start_offset: *start };
+        Action::Initialize { state_epoch, start, history } => {
+            let data = initialize::PartitionData {
+                partition,
+                state_epoch: *state_epoch,
+                start_offset: *start,
+                epoch_history: history.to_pairs(),
+            };
             let topics = vec![initialize::InitializeStateData { topic_id: topic, partitions: vec![data] }];
             let asked = initialize::InitializeShareGroupStateRequest { group_id: group, topics };
             let response = peers.ask(broker, &asked, 0, TIMEOUT).await.map_err(|error| error.code())?;
@@ -85,6 +92,8 @@ fn to_write(partition: i32, change: &Change) -> write::PartitionData {
         start_offset: change.start,
         delivery_complete_count: change.finished_count,
         log_start_offset: change.log_start,
+        lost_from: change.lost_from.unwrap_or(-1),
+        epoch_history: change.history.to_pairs(),
         state_batches: change.batches.iter().map(batch).collect(),
     }
 }
@@ -100,6 +109,7 @@ fn from_read(result: read::PartitionResult, leader_epoch: i32) -> Stored {
     Stored {
         state_epoch: result.state_epoch,
         leader_epoch,
+        history: EpochHistory::from_pairs(&result.epoch_history),
         start: result.start_offset,
         batches,
         removed_count: result.removed_count,
@@ -112,6 +122,7 @@ fn from_summary(result: &summary::PartitionResult) -> Stored {
     Stored {
         state_epoch: result.state_epoch,
         leader_epoch: result.leader_epoch,
+        history: EpochHistory::from_pairs(&result.epoch_history),
         start: result.start_offset,
         finished_count: result.delivery_complete_count,
         ..Stored::default()

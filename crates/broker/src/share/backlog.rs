@@ -7,13 +7,14 @@ use std::time::{Duration, Instant};
 use raftsman_coordinator::share_partition::{
     Census, DeliveryRules, DueRecord, Inspection, OffsetRanges, OldestDueSearch,
 };
+use raftsman_coordinator::share_state::EpochHistory;
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::report_share_progress::ShareProgress;
-use raftsman_replica::{Clock, FetchRead, Isolation};
+use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
-use super::offsets::{EARLIEST, LATEST, offset_at};
+use super::offsets::{EARLIEST, LATEST, common_end, offset_at};
 use super::{GroupPartition, ShareGroupSettings, ShareService, decoding, reading};
 use crate::quotas::CallerQuotas;
 
@@ -119,10 +120,12 @@ impl ShareService {
         let settings = ShareGroupSettings::of(&image, &self.0.config, group);
         let rules = settings.rules(&image, group, at.topic_id);
         let log_start = offset_at(shared, *at, leader_epoch, EARLIEST).await?;
+        let truncated = self.truncate_report(*at, leader_epoch, report, deadline).await?;
+        let report = truncated.as_ref().unwrap_or(report);
         let start = log_start.max(report.start_offset);
         let has_jobs = image.topic(at.topic_id).is_some_and(|topic| image.has_jobs(group, topic));
         let has_lost_jobs = start > report.start_offset && has_jobs;
-        if has_lost_jobs || report.pending_dead_letters > 0 {
+        if has_lost_jobs || truncated.is_some() || report.pending_dead_letters > 0 {
             shared.tokio.spawn(boxed(self.clone().catch_up(key.clone(), settings)));
         }
         let end = offset_at(shared, *at, leader_epoch, LATEST).await?;
@@ -164,8 +167,32 @@ impl ShareService {
         Ok(Measurement { backlog, taken: Instant::now(), search, basis, census })
     }
 
-    /// Loads a share partition, so that it counts deleted jobs and writes the dead letters of an earlier leader, even if
-    /// no member fetches.
+    /// The report without the offsets that the log has lost, or `None` if it has no such offsets.
+    async fn truncate_report(
+        &self,
+        at: TopicIdPartition,
+        leader_epoch: LeaderEpoch,
+        report: &ShareProgress,
+        deadline: Instant,
+    ) -> Result<Option<ShareProgress>, ErrorCode> {
+        let history = EpochHistory::from_pairs(&report.epoch_history);
+        let max_wait = deadline.saturating_duration_since(Instant::now()).min(MAX_SEARCH_TIME);
+        let end = match common_end(&self.0.shared, at, leader_epoch, &history, max_wait).await {
+            // An object storage outage must not hide a backlog that begins there.
+            Err(FetchError::Bucket) => None,
+            end => end.map_err(|error| error.error_code())?,
+        };
+        let reported_end = report.finished.last().map_or(report.start_offset, |range| range.end_offset);
+        Ok(end.filter(|end| *end < reported_end).map(|end| {
+            let mut report = ShareProgress { start_offset: report.start_offset.min(end), ..report.clone() };
+            report.finished.retain(|range| range.start_offset < end);
+            report.finished.iter_mut().for_each(|range| range.end_offset = range.end_offset.min(end));
+            report
+        }))
+    }
+
+    /// Loads a share partition, so that it drops the state of lost records, counts deleted jobs and writes the dead
+    /// letters of an earlier leader, even if no member fetches.
     async fn catch_up(self, (group, at): GroupPartition, settings: ShareGroupSettings) {
         match self.partition(&group, at, &settings).await {
             Ok(driver) if driver.check_for_reset(Duration::ZERO).await.is_none() && driver.is_current() => {

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{
     DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SessionEnd, SharePartition, WaitingSummary,
 };
-use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
+use raftsman_coordinator::share_state::{Action, Key, Request};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 use super::abandoned::AbandonedRecords;
 use super::dead_letters::{NOT_RESUMED, required_topic};
-use super::offsets::{EARLIEST, LATEST, first_offset, offset_at};
+use super::offsets::{EARLIEST, leader_log, offset_at};
 use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
@@ -147,14 +147,11 @@ impl Driver {
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };
         let stored = shared.states.ask(&read, LOAD_TIMEOUT).await?.ok_or(ErrorCode::UnknownServerError)?;
         shared.replicas.wait_for_acked_commit(at, tokio::time::Instant::now() + COMMIT_WAIT).await;
-        let latest = offset_at(shared, at, leader_epoch, LATEST).await?;
-        let first = match stored.start {
-            NOT_BEGUN => first_offset(shared, at, leader_epoch, terms.begins, latest).await?,
-            start => start,
-        };
-        let (mut kept, change) = KeptPartition::load(&stored, leader_epoch.0, (first, latest), &terms.limits)?;
+        let log = leader_log(shared, at, leader_epoch, &stored, terms.begins).await?;
+        let end = log.common_end.unwrap_or(log.latest);
+        let (mut kept, change) = KeptPartition::load(&stored, log, &terms.limits)?;
         if change.as_ref().is_some_and(|change| change.finished_count < 0) {
-            tracing::warn!(%group, partition = %at, start = stored.start, latest, "the log lacks records that the share group had read: their state is dropped");
+            tracing::warn!(%group, partition = %at, start = stored.start, lost_from = end, "the log lacks records that the share group had read: their state is dropped");
         }
         if let Some(change) = change {
             shared.states.ask(&Request { key: key.clone(), action: Action::Write(change) }, LOAD_TIMEOUT).await?;

@@ -101,5 +101,6 @@ fn summarize(key: Key, stored: &Stored) -> ShareProgress {
         start_offset: stored.start,
         pending_dead_letters: pending_dead_letters(stored),
         finished: finished.collect(),
+        epoch_history: stored.history.to_pairs(),
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use raftsman_client::{Client, ClientError, OffsetAt, Offsets};
+use raftsman_client::{Client, ClientError, OffsetAt, Offsets, SharePosition};
 use raftsman_coordinator::runtime::{Machine, Record as _};
-use raftsman_coordinator::share_state::{self, ShareState, Stored};
+use raftsman_coordinator::share_state::{self, EpochHistory, ShareState, Stored};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
 use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
@@ -14,7 +14,7 @@ use raftsman_protocol::{DecodeError, Message, Reader};
 use raftsman_records::Record;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::{count, say};
-use raftsman_types::{ErrorCode, Offset, TopicId, TopicPartition};
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use super::Restore;
 use super::plan::Plan;
@@ -38,13 +38,15 @@ struct Progress {
     offset: Offset,
     /// The records after `offset` that a share group has finished.
     finished: Vec<FinishedRange>,
+    /// Identifies the log that a share group's offsets refer to.
+    history: EpochHistory,
 }
 
 impl Progress {
     fn of_share_group(stored: &Stored) -> Progress {
         let ranges = stored.finished_ranges().into_iter();
         let finished = ranges.map(|range| FinishedRange { first_offset: range.start, last_offset: range.end - 1 });
-        Progress { offset: stored.start, finished: finished.collect() }
+        Progress { offset: stored.start, finished: finished.collect(), history: stored.history.clone() }
     }
 
     /// Drops the progress from `end` on, because new records will get those offsets.
@@ -54,6 +56,23 @@ impl Progress {
         if let Some(last) = self.finished.last_mut() {
             last.last_offset = last.last_offset.min(end - 1);
         }
+    }
+
+    /// Drops the progress in records that the log had lost before the backup. The restored records keep their leader
+    /// epochs, and `epoch` is above them.
+    async fn truncate_to_log(
+        &mut self,
+        client: &Client,
+        at: &TopicPartition,
+        epoch: LeaderEpoch,
+    ) -> Result<(), ClientError> {
+        let mut comparison = self.history.compare(epoch);
+        while let Some(epoch) = comparison.next_epoch() {
+            comparison.observe(client.epoch_end(at, epoch).await?);
+        }
+        self.truncate(comparison.common_end().unwrap_or(Offset::MAX));
+        self.history = EpochHistory::of_epoch(epoch);
+        Ok(())
     }
 }
 
@@ -112,11 +131,12 @@ async fn offsets_in_backup(
     let partitions: BTreeSet<TopicPartition> = groups.values().flat_map(|offsets| offsets.keys().cloned()).collect();
     let mut ends = BTreeMap::new();
     for (at, end) in restore.client.list_offsets(partitions, OffsetAt::Latest).await {
-        ends.extend(end?.map(|end| (at, end.offset)));
+        ends.extend(end?.map(|end| (at, end)));
     }
     for (at, progress) in groups.values_mut().flatten() {
         if let Some(end) = ends.get(at) {
-            progress.truncate(*end);
+            progress.truncate(end.offset);
+            progress.truncate_to_log(&restore.client, at, LeaderEpoch(end.leader_epoch.unwrap_or(-1))).await?;
         }
     }
     Ok(groups)
@@ -135,9 +155,8 @@ async fn replay_backup(
             Kind::Consumer => {
                 let change = committed_offset(&restore.backup.image, record).map_err(|error| error.to_string())?;
                 match change.filter(|((_, id, _), _)| plans.contains_key(id)) {
-                    Some((position, Some(offset))) => {
-                        positions.insert(position, Progress { offset, finished: Vec::new() })
-                    }
+                    Some((position, Some(offset))) => positions
+                        .insert(position, Progress { offset, finished: Vec::new(), history: EpochHistory::default() }),
                     Some((position, None)) => positions.remove(&position),
                     None => None,
                 };
@@ -203,11 +222,13 @@ async fn commit(client: &Client, kind: Kind, group: &str, mut progress: GroupPro
         Err(error) => return Err(error),
     }
     let offsets: Offsets = progress.iter().map(|(at, progress)| (at.clone(), progress.offset)).collect();
-    let finished = progress.into_iter().map(|(at, progress)| (at, progress.finished));
+    let positions = progress.into_iter().map(|(at, Progress { offset, finished, history })| {
+        (at, SharePosition { start: offset, finished, log_epoch: history.epoch().map(|epoch| epoch.0) })
+    });
     match kind {
         _ if offsets.is_empty() => return Ok(false),
         Kind::Consumer => client.alter_offsets(group, &offsets).await?,
-        Kind::Share => client.restore_share_offsets(group, &offsets, finished.collect()).await?,
+        Kind::Share => client.write_share_offsets(group, positions.collect(), false).await?,
     }
     Ok(true)
 }

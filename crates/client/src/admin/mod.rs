@@ -61,7 +61,7 @@ pub use quorum::{QuorumDescription, QuorumEndpoint, QuorumReplica};
 pub use quotas::{QuotaEntity, QuotaFilter};
 pub use reassignments::Reassignment;
 pub use records::{ReadRecords, ReadRequest};
-pub use share_groups::{Jobs, ShareGroupDescription, ShareOffset, WaitingRecords};
+pub use share_groups::{Jobs, ShareGroupDescription, ShareOffset, SharePosition, WaitingRecords};
 pub use streams_groups::{StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks};
 pub use tokens::TokenDescription;
 pub use topics::{EligibleLeaders, NewTopic};

@@ -1,4 +1,4 @@
-//! Looks up partition offsets by timestamp (ListOffsets).
+//! Looks up partition offsets by timestamp (ListOffsets) or by leader epoch (OffsetForLeaderEpoch).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+use raftsman_types::{ErrorCode, LeaderEpoch, TopicPartition};
 use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
@@ -14,6 +17,7 @@ use crate::connection::check;
 use crate::{Client, ClientError, Connection, Offsets};
 
 const LIST_OFFSETS_VERSION: i16 = 11;
+const EPOCH_END_VERSION: i16 = 4;
 
 /// The offset to look up in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +71,8 @@ pub struct ListedOffset {
     pub offset: i64,
     /// The record's timestamp, if the lookup was by timestamp.
     pub timestamp_ms: Option<i64>,
+    /// The record's leader epoch. For [`OffsetAt::Latest`], the current leader epoch.
+    pub leader_epoch: Option<i32>,
 }
 
 impl Client {
@@ -80,6 +86,31 @@ impl Client {
             self.request_offsets(&connection, &partitions, wanted, false).await
         })
         .await
+    }
+
+    /// Returns the largest leader epoch in a partition's log that is at most `epoch`, and its end offset (KIP-320).
+    ///
+    /// # Errors
+    /// The leader rejected the request, or did not respond.
+    pub async fn epoch_end(
+        &self,
+        at: &TopicPartition,
+        epoch: LeaderEpoch,
+    ) -> Result<Option<(LeaderEpoch, i64)>, ClientError> {
+        let partition =
+            OffsetForLeaderPartition { partition: at.partition, leader_epoch: epoch.0, ..Default::default() };
+        let topics = vec![OffsetForLeaderTopic { topic: Str::from(at.topic.clone()), partitions: vec![partition] }];
+        let request = &OffsetForLeaderEpochRequest { replica_id: -1, topics };
+        let ask = |connection: Arc<Connection>, _| async move {
+            let response = connection.request(request, EPOCH_END_VERSION).await?;
+            let results = response.topics.into_iter().flat_map(|topic| topic.partitions).map(|found| {
+                let end = (found.end_offset >= 0).then_some((LeaderEpoch(found.leader_epoch), found.end_offset));
+                (at.clone(), check(found.error_code, None, || format!("leader epochs of {at}")).map(|()| end))
+            });
+            Ok(results.collect())
+        };
+        let result = self.send_to_leaders([at.clone()], ask).await.remove(at);
+        result.unwrap_or_else(|| Err(self.empty_response("OffsetForLeaderEpoch")))
     }
 
     /// The first offset of the oldest open transaction in each of these partitions that has one before its end in `ends`.
@@ -179,6 +210,7 @@ impl Client {
                 let listed = ListedOffset {
                     offset: found.offset,
                     timestamp_ms: (found.timestamp >= 0).then_some(found.timestamp),
+                    leader_epoch: (found.leader_epoch >= 0).then_some(found.leader_epoch),
                 };
                 let result = check(found.error_code, None, || format!("offset of {at}"))
                     .map(|()| (found.offset >= 0).then_some(listed));

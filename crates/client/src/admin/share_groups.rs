@@ -92,6 +92,16 @@ pub struct ShareGroupDescription {
     pub member_epochs: Vec<i32>,
 }
 
+/// How far a share group has consumed a partition. Kafka stores only `start`.
+#[derive(Debug, Clone, Default)]
+pub struct SharePosition {
+    pub start: i64,
+    /// Sorted ranges of later records that are not delivered again.
+    pub finished: Vec<FinishedRange>,
+    /// The leader epoch in which the offsets were read. The brokers drop the offsets that the log has lost since.
+    pub log_epoch: Option<i32>,
+}
+
 impl Client {
     /// A share group with its members.
     ///
@@ -180,41 +190,28 @@ impl Client {
         group_id: &str,
         offsets: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), ClientError> {
-        self.restore_share_offsets(group_id, offsets, BTreeMap::new()).await
+        let positions = offsets.iter().map(|(at, &start)| (at.clone(), SharePosition { start, ..Default::default() }));
+        self.write_share_offsets(group_id, positions.collect(), false).await
     }
 
-    /// Like [`Client::alter_share_offsets`], with sorted ranges of later records that are not delivered again. Kafka
-    /// ignores the ranges.
-    ///
-    /// # Errors
-    /// As [`Client::alter_share_offsets`].
-    pub async fn restore_share_offsets(
-        &self,
-        group_id: &str,
-        offsets: &BTreeMap<TopicPartition, i64>,
-        finished: BTreeMap<TopicPartition, Vec<FinishedRange>>,
-    ) -> Result<(), ClientError> {
-        self.write_share_offsets(group_id, offsets, finished, false).await
-    }
-
-    /// Like [`Client::restore_share_offsets`]. With `only_advances`, finished records stay finished. Kafka and Raftsman
-    /// before 0.5 ignore that.
+    /// Like [`Client::alter_share_offsets`], with whole positions. With `only_advances`, finished records stay finished.
+    /// Kafka and Raftsman before 0.5 ignore that.
     ///
     /// # Errors
     /// As [`Client::alter_share_offsets`].
     pub async fn write_share_offsets(
         &self,
         group_id: &str,
-        offsets: &BTreeMap<TopicPartition, i64>,
-        mut finished: BTreeMap<TopicPartition, Vec<FinishedRange>>,
+        positions: BTreeMap<TopicPartition, SharePosition>,
         only_advances: bool,
     ) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
-        for (at, offset) in offsets {
+        for (at, position) in &positions {
             let partition = AlterShareGroupOffsetsRequestPartition {
                 partition_index: at.partition,
-                start_offset: *offset,
-                finished_ranges: finished.remove(at).unwrap_or_default(),
+                start_offset: position.start,
+                finished_ranges: position.finished.clone(),
+                log_epoch: position.log_epoch.unwrap_or(-1),
             };
             topics.entry(&at.topic).or_default().push(partition);
         }

@@ -11,7 +11,7 @@ use raftsman_types::TopicPartition;
 use super::session::{Session, ask};
 use crate::coordinator::{Coordinated, Coordinator};
 use crate::producer::Identity;
-use crate::{ClientError, Lane};
+use crate::{ClientError, CommittedOffset, Lane};
 
 const ADD_OFFSETS_VERSION: i16 = 4;
 /// From this version on, a commit adds the group to the transaction (KIP-890). Earlier ones need AddOffsetsToTxn.
@@ -35,7 +35,7 @@ impl Session {
     pub async fn commit_offsets(
         &mut self,
         group: &GroupMetadata,
-        offsets: &BTreeMap<TopicPartition, i64>,
+        offsets: &BTreeMap<TopicPartition, CommittedOffset>,
         metadata: &str,
     ) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
@@ -67,14 +67,14 @@ impl Session {
     }
 }
 
-fn topics(offsets: &BTreeMap<TopicPartition, i64>, metadata: &str) -> Vec<TxnOffsetCommitRequestTopic> {
+fn topics(offsets: &BTreeMap<TopicPartition, CommittedOffset>, metadata: &str) -> Vec<TxnOffsetCommitRequestTopic> {
     let mut topics: BTreeMap<&Arc<str>, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
     for (at, offset) in offsets {
         topics.entry(&at.topic).or_default().push(TxnOffsetCommitRequestPartition {
             partition_index: at.partition,
-            committed_offset: *offset,
+            committed_offset: offset.offset,
+            committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
             committed_metadata: Some(Str::copy_from(metadata)),
-            ..TxnOffsetCommitRequestPartition::default()
         });
     }
     let topic = |(name, partitions): (&Arc<str>, _)| TxnOffsetCommitRequestTopic {

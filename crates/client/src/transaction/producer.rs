@@ -6,7 +6,7 @@ use tokio::sync::mpsc;
 
 use super::session::Session;
 use super::{GroupMetadata, TransactionOptions};
-use crate::{Acks, Client, ClientError, Delivery, Producer, ProducerOptions, ProducerRecord};
+use crate::{Acks, Client, ClientError, CommittedOffset, Delivery, Producer, ProducerOptions, ProducerRecord};
 
 /// Sends records in transactions, one after the other.
 #[derive(Debug)]
@@ -115,17 +115,18 @@ impl Transaction<'_> {
         group: &GroupMetadata,
         offsets: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), ClientError> {
-        self.send_offsets_with_metadata(group, offsets, "").await
+        let offsets = offsets.iter().map(|(at, &offset)| (at.clone(), CommittedOffset { offset, leader_epoch: None }));
+        self.send_offsets_with_metadata(group, &offsets.collect(), "").await
     }
 
-    /// Like [`send_offsets`](Self::send_offsets), and stores `metadata` with each offset.
+    /// Like [`send_offsets`](Self::send_offsets), and stores a leader epoch and `metadata` with each offset.
     ///
     /// # Errors
     /// As for [`send_offsets`](Self::send_offsets).
     pub async fn send_offsets_with_metadata(
         &mut self,
         group: &GroupMetadata,
-        offsets: &BTreeMap<TopicPartition, i64>,
+        offsets: &BTreeMap<TopicPartition, CommittedOffset>,
         metadata: &str,
     ) -> Result<(), ClientError> {
         if offsets.is_empty() {

@@ -1,7 +1,7 @@
-use raftsman_types::{ErrorCode, Offset};
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::{Limits, SharePartition, Span, StateBatch, Status};
-use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, Change, NOT_BEGUN, Stored};
+use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, Change, EpochHistory, NOT_BEGUN, Stored};
 
 /// A share partition as its leader holds it for one leader epoch: the delivery state, and how much of that state the
 /// share coordinator has persisted. At most one write is in flight, and each write contains all unconfirmed changes.
@@ -10,12 +10,26 @@ pub struct KeptPartition {
     machine: SharePartition,
     state_epoch: i32,
     leader_epoch: i32,
+    history: EpochHistory,
     /// The value of `machine.changes()` up to which the share coordinator has persisted the state.
     stored: u64,
     is_writing: bool,
     confirmed: StoredPosition,
     /// The position of the last write, which may not be confirmed yet.
     sent: StoredPosition,
+}
+
+/// What a leader knows about its log when it loads a share partition.
+#[derive(Debug)]
+pub struct LeaderLog {
+    pub epoch: LeaderEpoch,
+    pub history: EpochHistory,
+    /// The start offset for a group that has not read the partition yet.
+    pub first: Offset,
+    /// The offset after the last committed record.
+    pub latest: Offset,
+    /// The result of comparing the stored state's history with the log.
+    pub common_end: Option<Offset>,
 }
 
 /// How far a stored state has advanced. Only an offset reset or the state's deletion lowers it.
@@ -42,41 +56,43 @@ impl StoredPosition {
 }
 
 impl KeptPartition {
-    /// Restores the state that the previous leader persisted. `latest` is the offset after the log's last committed
-    /// record. `first` is the start offset for a group that has not read the partition yet. Also returns a [`Change`]
-    /// if the restored state differs from the stored one. Persist it before members get records, or the next leader
-    /// would start at a different offset.
+    /// Restores the state that the previous leader persisted, without the offsets that the log has lost since. Also
+    /// returns a [`Change`] if the restored state differs from the stored one, or if that has no history. Persist it
+    /// before members get records, or the next leader would start at a different offset.
     ///
     /// # Errors
     /// Returns the errors of [`SharePartition::load`].
     pub fn load(
         stored: &Stored,
-        leader_epoch: i32,
-        (first, latest): (Offset, Offset),
+        log: LeaderLog,
         limits: &Limits,
     ) -> Result<(KeptPartition, Option<Change>), ErrorCode> {
-        let start = if stored.start == NOT_BEGUN { first } else { stored.start.min(latest) };
-        // After an unclean election, the stored state may cover offsets beyond the end of the log. That state is
-        // dropped, because new records will reuse those offsets.
-        let there = stored.batches.iter().filter(|batch| batch.first < latest);
-        let there: Vec<StateBatch> =
-            there.map(|batch| StateBatch { last: batch.last.min(latest - 1), ..*batch }).collect();
-        let lacks_any = stored.start > latest || there != stored.batches;
-        let machine = SharePartition::load(start, &there, limits)?;
-        let state_epoch = stored.state_epoch;
-        let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count }, &there);
-        let (finished_count, batches) = if lacks_any { (-1, there) } else { (0, Vec::new()) };
-        let change = Change { state_epoch, leader_epoch, start, finished_count, log_start: 0, batches };
+        let end = log.common_end.map_or(log.latest, |end| end.min(log.latest));
+        let Stored { start, batches, .. } = stored.truncated(end);
+        let lacks_any = start != stored.start || batches != stored.batches;
+        let start = if start == NOT_BEGUN { log.first } else { start };
+        let confirmed = StoredPosition::new(start, if lacks_any { 0 } else { stored.finished_count }, &batches);
         let kept = KeptPartition {
-            machine,
-            state_epoch,
-            leader_epoch,
+            machine: SharePartition::load(start, &batches, limits)?,
+            state_epoch: stored.state_epoch,
+            leader_epoch: log.epoch.0,
+            history: log.history,
             stored: 0,
             is_writing: false,
             confirmed,
             sent: confirmed,
         };
-        Ok((kept, (lacks_any || stored.start != start).then_some(change)))
+        let change = if lacks_any {
+            Some(Change { lost_from: log.common_end.map(|_| end), finished_count: -1, batches, ..kept.change(start) })
+        } else {
+            (start != stored.start || stored.history.epoch().is_none()).then(|| kept.change(start))
+        };
+        Ok((kept, change))
+    }
+
+    fn change(&self, start: Offset) -> Change {
+        let KeptPartition { state_epoch, leader_epoch, .. } = *self;
+        Change { state_epoch, leader_epoch, history: self.history.clone(), start, ..Change::default() }
     }
 
     pub fn machine(&self) -> &SharePartition {
@@ -109,12 +125,10 @@ impl KeptPartition {
         let changes = self.machine.changes();
         self.is_writing = changes != self.stored;
         let change = Change {
-            state_epoch: self.state_epoch,
-            leader_epoch: self.leader_epoch,
-            start: self.machine.start(),
             finished_count: self.machine.finished_count(),
             log_start: self.machine.log_start,
             batches: self.unstored_batches(),
+            ..self.change(self.machine.start())
         };
         self.sent = StoredPosition::new(change.start, change.finished_count, &change.batches).max(self.confirmed);
         self.is_writing.then_some((changes, change))

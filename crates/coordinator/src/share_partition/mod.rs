@@ -46,7 +46,7 @@ pub use census::{Census, Counted};
 use dead_letters::given_up;
 pub use dead_letters::{Abandoned, DeadLetters};
 pub use inspect::{DeliveryRules, InspectedRecords, Inspection};
-pub use kept::{KeptPartition, StoredPosition};
+pub use kept::{KeptPartition, LeaderLog, StoredPosition};
 use keys::KeyQueues;
 pub use release::SessionEnd;
 use spans::{Kind, Span, Spans, Status};

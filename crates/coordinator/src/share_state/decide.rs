@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_types::{ErrorCode, WallTime};
 
 use super::merge::{finished_count, merge, since_snapshot, updated};
-use super::{Action, Change, Key, Record, Reply, Request, State, Stored, Update, Value};
+use super::{Action, Change, EpochHistory, Key, Record, Reply, Request, State, Stored, Update, Value};
 
 /// A share state with fewer batches than this is always written as a ShareSnapshot, because a ShareUpdate would save
 /// little space.
@@ -13,7 +13,7 @@ const MIN_BATCHES_FOR_UPDATE: usize = 8;
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
     let stored = state.get(&request.key);
     let next = match &request.action {
-        Action::Initialize { state_epoch, start } => decide_initialize(stored, *state_epoch, *start),
+        Action::Initialize { state_epoch, start, history } => decide_initialize(stored, *state_epoch, *start, history),
         Action::Read { leader_epoch } => read(stored, *leader_epoch),
         Action::Write(change) => decide_write(stored, change, now),
         Action::Summarize => return (Vec::new(), Ok(stored.cloned())),
@@ -57,7 +57,14 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
 pub(super) fn replace(state: &State, key: &Key, value: Value) -> Vec<Record> {
     let empty = state.get(key).filter(|stored| stored.updates.is_some()).map(|stored| {
         let snapshot_epoch = stored.snapshot_epoch;
-        Value::Update(Update { snapshot_epoch, leader_epoch: -1, start: -1, finished_count: -1, batches: Vec::new() })
+        Value::Update(Update {
+            snapshot_epoch,
+            leader_epoch: -1,
+            start: -1,
+            finished_count: -1,
+            keeps_history: false,
+            batches: Vec::new(),
+        })
     });
     // The empty update erases the previous update. It must follow a snapshot, because the previous update is needed
     // until the snapshot is in the log. It must precede a tombstone, which has to be the share partition's last record.
@@ -70,8 +77,8 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
     if next.batches.len() < MIN_BATCHES_FOR_UPDATE || change.replaces_all() || next.state_epoch != before.state_epoch {
         return None;
     }
-    // Only a snapshot has the number of removed records.
-    if next.removed_count != before.removed_count {
+    // Only a snapshot has the number of removed records, and the history.
+    if next.removed_count != before.removed_count || next.history != before.history {
         return None;
     }
     let batches = since_snapshot(before, &change.batches, next.start);
@@ -83,20 +90,35 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
         return None;
     }
     let Stored { snapshot_epoch, leader_epoch, start, finished_count, .. } = *next;
-    let update = Update { snapshot_epoch, leader_epoch, start, finished_count, batches };
+    let keeps_history = next.history.epoch().is_some();
+    let update = Update { snapshot_epoch, leader_epoch, start, finished_count, keeps_history, batches };
     // Write a ShareUpdate record only if replaying it reproduces the state `next`. It does not if `next` has a lower
     // delivery count, because replay, as in Kafka, never lowers one.
     let replayed = updated(before, &update);
     (replayed.batches == next.batches).then_some((update, replayed))
 }
 
-fn decide_initialize(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64) -> Result<Stored, ErrorCode> {
+fn decide_initialize(
+    stored: Option<&Arc<Stored>>,
+    state_epoch: i32,
+    start: i64,
+    history: &EpochHistory,
+) -> Result<Stored, ErrorCode> {
     let before = stored.map_or_else(Stored::default, |stored| (**stored).clone());
     if before.state_epoch > state_epoch {
         return Err(ErrorCode::FencedStateEpoch);
     }
     let finished_count = if start < 0 { -1 } else { 0 };
-    Ok(Stored { state_epoch, start, finished_count, batches: Vec::new(), removed_count: 0, removed_ms: 0, ..before })
+    Ok(Stored {
+        state_epoch,
+        history: history.clone(),
+        start,
+        finished_count,
+        batches: Vec::new(),
+        removed_count: 0,
+        removed_ms: 0,
+        ..before
+    })
 }
 
 fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, ErrorCode> {
@@ -117,12 +139,15 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change, now: WallTime) ->
     if before.state_epoch > change.state_epoch {
         return Err(ErrorCode::FencedStateEpoch);
     }
-    let (start, batches) = match change.replaces_all() {
-        true => (change.start, merge(&[], &change.batches, change.start)),
+    let is_earlier = change.history.epoch().is_some_and(|epoch| before.history.is_before(epoch));
+    let truncated = change.lost_from.filter(|_| is_earlier).map(|end| before.truncated(end));
+    let before = truncated.as_ref().unwrap_or(before);
+    let (start, batches, history) = match change.replaces_all() {
+        true => (change.start, merge(&[], &change.batches, change.start), change.history.clone()),
         // Merge the change instead of replacing the stored state, because writes may arrive out of order.
         false => {
             let start = change.start.max(before.start);
-            (start, merge(&before.batches, &change.batches, start))
+            (start, merge(&before.batches, &change.batches, start), before.history.merged(&change.history))
         }
     };
     let removed = before.unfinished_below(change.log_start.min(start));
@@ -131,10 +156,11 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change, now: WallTime) ->
         removed_ms: if removed > 0 { now.0 } else { before.removed_ms },
         state_epoch: change.state_epoch,
         leader_epoch: change.leader_epoch,
+        history,
         start,
         finished_count: finished_count(&batches),
         batches,
         updates: before.updates.clone(),
-        ..**before
+        ..*before
     })
 }

@@ -1,7 +1,7 @@
 use raftsman_types::Offset;
 
 use super::record::Update;
-use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, NOT_BEGUN, StateBatch, Stored};
+use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, EpochHistory, NOT_BEGUN, StateBatch, Stored};
 
 /// Merges a leader's batches (`written`) into the stored batches (`known`), and drops offsets below `start`. Each
 /// record keeps its most advanced state (see [`progress`]), because the network may reorder writes. The result is
@@ -17,6 +17,7 @@ pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
     let batches = merge_by(&before.batches, &update.batches, start.max(0), precedence);
     Stored {
         leader_epoch: before.leader_epoch.max(update.leader_epoch),
+        history: if update.keeps_history { before.history.clone() } else { EpochHistory::default() },
         start,
         finished_count: if start == NOT_BEGUN { -1 } else { finished_count(&batches) },
         batches,

@@ -6,6 +6,9 @@
 //! each group and partition. Two epochs fence stale writers: the partition's leader epoch, and the state epoch, which
 //! is bumped when an administrator resets the start offset.
 //!
+//! A partition's log can lose records that a state refers to. Each write therefore has an [`EpochHistory`], which
+//! whoever uses the state in a later leader epoch compares with the log.
+//!
 //! Records have Kafka's format. A small state is always written as a ShareSnapshot record. A large state also gets
 //! ShareUpdate records between its snapshots. Each update has all changes since the snapshot, because compaction keeps
 //! only the last update. Updates that Kafka wrote have only the changes since the previous record. Such updates are
@@ -13,6 +16,9 @@
 
 mod batch;
 mod decide;
+mod history;
+#[cfg(test)]
+mod history_tests;
 mod merge;
 mod record;
 #[cfg(test)]
@@ -31,6 +37,7 @@ use rand::Rng;
 use crate::runtime::{self, Budget, Deadlines, Demand, Input, Machine, Origin, Priority, RequestId};
 pub(crate) use batch::AVAILABLE;
 pub use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
+pub use history::{EpochEnd, EpochHistory, LogComparison};
 pub use record::{Record, Update, Value};
 
 /// How long to wait after loading before removing the state of deleted topics. The delay lets this broker's metadata
@@ -54,6 +61,8 @@ pub struct Stored {
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: i32,
+    /// Identifies the log that `start` and `batches` refer to.
+    pub history: EpochHistory,
     /// The offset of the first record that is neither acknowledged nor archived, or [`NOT_BEGUN`].
     pub start: Offset,
     /// The number of acknowledged or archived records from `start` on; -1 if unknown.
@@ -79,6 +88,15 @@ impl Stored {
         runs.map(|run| run[0].first.max(self.start)..run[run.len() - 1].last.saturating_add(1)).collect()
     }
 
+    /// The state without the offsets from `end` on.
+    #[must_use]
+    pub fn truncated(&self, end: Offset) -> Stored {
+        let kept = self.batches.iter().filter(|batch| batch.first < end);
+        let batches = Vec::from_iter(kept.map(|batch| StateBatch { last: batch.last.min(end - 1), ..*batch }));
+        let finished_count = if self.start == NOT_BEGUN { -1 } else { merge::finished_count(&batches) };
+        Stored { start: self.start.min(end), finished_count, batches, ..self.clone() }
+    }
+
     /// The number of unfinished offsets below `end`.
     pub fn unfinished_below(&self, end: Offset) -> i64 {
         if self.start <= NOT_BEGUN || end <= self.start {
@@ -96,6 +114,7 @@ impl Default for Stored {
             snapshot_epoch: 0,
             state_epoch: 0,
             leader_epoch: 0,
+            history: EpochHistory::default(),
             start: NOT_BEGUN,
             finished_count: -1,
             created_ms: 0,
@@ -121,7 +140,7 @@ pub struct Request {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Action {
     /// Resets the state to the given start offset.
-    Initialize { state_epoch: i32, start: Offset },
+    Initialize { state_epoch: i32, start: Offset, history: EpochHistory },
     /// Reads the whole state for a new leader, and fences earlier leaders.
     Read { leader_epoch: i32 },
     /// Persists a change that the partition leader has made.
@@ -136,15 +155,20 @@ pub enum Action {
 }
 
 /// An update of a share partition's state, sent by the partition leader.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Change {
     pub state_epoch: i32,
     pub leader_epoch: i32,
+    /// Identifies the log that the change refers to.
+    pub history: EpochHistory,
+    /// If the stored state is of an earlier leader epoch than `history`, its offsets from here on are dropped before
+    /// the change is merged. A repeated or late request therefore drops nothing.
+    pub lost_from: Option<Offset>,
     /// The new start offset, or -1 if unchanged.
     pub start: Offset,
     /// The number of acknowledged or archived records. The value -1 together with a non-negative `start` has a special
     /// meaning: replace the stored state instead of merging into it. A partition leader sends that if the stored state
-    /// refers to records that its log has lost.
+    /// refers to records that its log has lost. `lost_from` takes precedence, but releases before 0.6.0 ignore it.
     pub finished_count: i32,
     /// The log start offset if it has passed unfinished records, and otherwise 0.
     pub log_start: Offset,
@@ -154,7 +178,7 @@ pub struct Change {
 
 impl Change {
     fn replaces_all(&self) -> bool {
-        self.finished_count < 0 && self.start >= 0
+        self.finished_count < 0 && self.start >= 0 && self.lost_from.is_none()
     }
 }
 

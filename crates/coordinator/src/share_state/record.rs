@@ -7,7 +7,7 @@ use raftsman_protocol::messages::share_state_records::{
 use raftsman_protocol::{EncodeError, Message, Reader, Writer};
 use raftsman_types::Offset;
 
-use super::{Key, Stored};
+use super::{EpochHistory, Key, Stored};
 use crate::runtime::{self, RecordError, read_versioned, versioned};
 use crate::share_state::StateBatch;
 
@@ -45,6 +45,8 @@ pub struct Update {
     pub start: Offset,
     /// See [`Stored::finished_count`]. Only Kafka reads this field.
     pub finished_count: i32,
+    /// Whether the snapshot's [`Stored::history`] still applies. Kafka and releases before 0.6.0 do not maintain it.
+    pub keeps_history: bool,
     pub batches: Vec<StateBatch>,
 }
 
@@ -99,6 +101,7 @@ fn snapshot_value(stored: &Stored) -> ShareSnapshotValue {
         write_timestamp: stored.written_ms,
         removed_count: stored.removed_count,
         removed_ms: stored.removed_ms,
+        epoch_history: stored.history.to_pairs(),
         state_batches: stored.batches.iter().map(batch_value).collect(),
     }
 }
@@ -108,6 +111,7 @@ fn snapshot(value: ShareSnapshotValue) -> Stored {
         snapshot_epoch: value.snapshot_epoch,
         state_epoch: value.state_epoch,
         leader_epoch: value.leader_epoch,
+        history: EpochHistory::from_pairs(&value.epoch_history),
         start: value.start_offset,
         finished_count: value.delivery_complete_count,
         created_ms: value.create_timestamp,
@@ -126,6 +130,7 @@ fn update_value(update: &Update) -> ShareUpdateValue {
         start_offset: update.start,
         state_batches: update.batches.iter().map(batch_value).collect(),
         delivery_complete_count: update.finished_count,
+        keeps_epoch_history: update.keeps_history,
     }
 }
 
@@ -136,6 +141,7 @@ fn update(value: ShareUpdateValue) -> Update {
         leader_epoch: value.leader_epoch,
         start: value.start_offset,
         finished_count: value.delivery_complete_count,
+        keeps_history: value.keeps_epoch_history,
         batches,
     }
 }

@@ -1,14 +1,14 @@
 use bytes::{BufMut, Bytes};
-use raftsman_types::WallTime;
+use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::decide::decide;
 use super::*;
 use crate::runtime::Record as _;
-use crate::share_partition::{KeptPartition, Limits};
+use crate::share_partition::{KeptPartition, LeaderLog, Limits};
 
 const FINISHED: i8 = 2;
 
-fn batch(first: Offset, last: Offset, state: i8, deliveries: i16) -> StateBatch {
+pub(super) fn batch(first: Offset, last: Offset, state: i8, deliveries: i16) -> StateBatch {
     StateBatch { first, last, state, deliveries }
 }
 
@@ -17,7 +17,7 @@ fn key() -> Key {
 }
 
 /// Handles a request, and replays its records after a round trip through their encoded form.
-fn ask(state: &mut State, action: Action) -> Reply {
+pub(super) fn ask(state: &mut State, action: Action) -> Reply {
     let (records, reply) = decide(state, WallTime(5), &Request { key: key(), action });
     for record in records {
         let (key, value) = record.encode().unwrap();
@@ -26,6 +26,10 @@ fn ask(state: &mut State, action: Action) -> Reply {
         ShareState::replay(state, &decoded);
     }
     reply
+}
+
+pub(crate) fn log_without_history(epoch: i32, latest: Offset) -> LeaderLog {
+    LeaderLog { epoch: LeaderEpoch(epoch), history: EpochHistory::default(), first: 0, latest, common_end: None }
 }
 
 /// Handles a request that must succeed. Replays and returns its records.
@@ -38,7 +42,7 @@ pub(crate) fn write(state: &mut State, action: Action) -> Vec<Record> {
 
 #[test]
 fn an_update_outlives_neither_a_reset_nor_a_deletion() {
-    for action in [Action::Initialize { state_epoch: 1, start: 0 }, Action::Delete] {
+    for action in [Action::Initialize { state_epoch: 1, start: 0, history: EpochHistory::default() }, Action::Delete] {
         let mut state = State::new();
         write(&mut state, Action::Read { leader_epoch: 1 });
         write(&mut state, change(0, 1, 0, (1..20).map(|n| batch(2 * n, 2 * n, FINISHED, 1)).collect()));
@@ -53,7 +57,7 @@ fn an_update_outlives_neither_a_reset_nor_a_deletion() {
 }
 
 fn change(state_epoch: i32, leader_epoch: i32, start: Offset, batches: Vec<StateBatch>) -> Action {
-    Action::Write(Change { state_epoch, leader_epoch, start, finished_count: 0, log_start: 0, batches })
+    Action::Write(Change { state_epoch, leader_epoch, start, finished_count: 0, batches, ..Change::default() })
 }
 
 #[test]
@@ -61,13 +65,12 @@ fn removed_records_are_counted_once_and_until_a_reset() {
     let mut state = State::new();
     write(&mut state, Action::Read { leader_epoch: 1 });
     write(&mut state, change(0, 1, 0, (1..40).map(|n| batch(2 * n, 2 * n, FINISHED, 1)).collect()));
-    let trim =
-        Change { state_epoch: 0, leader_epoch: 1, start: 9, finished_count: 0, log_start: 7, batches: Vec::new() };
+    let trim = Change { leader_epoch: 1, start: 9, log_start: 7, ..Change::default() };
     for _ in 0..2 {
         ask(&mut state, Action::Write(trim.clone())).unwrap();
         assert_eq!((state[&key()].removed_count, state[&key()].removed_ms), (4, 5));
     }
-    write(&mut state, Action::Initialize { state_epoch: 1, start: 9 });
+    write(&mut state, Action::Initialize { state_epoch: 1, start: 9, history: EpochHistory::default() });
     assert_eq!(state[&key()].removed_count, 0);
 }
 
@@ -83,10 +86,15 @@ fn earlier_leaders_and_earlier_states_are_fenced() {
     assert_eq!(ask(&mut state, change(0, 4, 14, Vec::new())), Err(ErrorCode::FencedLeaderEpoch));
     assert_eq!(ask(&mut state, Action::Read { leader_epoch: 4 }), Err(ErrorCode::FencedLeaderEpoch));
 
-    let reset = ask(&mut state, Action::Initialize { state_epoch: 2, start: 3 }).unwrap().unwrap();
+    let reset = ask(&mut state, Action::Initialize { state_epoch: 2, start: 3, history: EpochHistory::default() })
+        .unwrap()
+        .unwrap();
     assert_eq!((reset.start, reset.batches.len()), (3, 0));
     assert_eq!(ask(&mut state, change(0, 5, 14, Vec::new())), Err(ErrorCode::FencedStateEpoch));
-    assert_eq!(ask(&mut state, Action::Initialize { state_epoch: 1, start: 0 }), Err(ErrorCode::FencedStateEpoch));
+    assert_eq!(
+        ask(&mut state, Action::Initialize { state_epoch: 1, start: 0, history: EpochHistory::default() }),
+        Err(ErrorCode::FencedStateEpoch)
+    );
     assert_eq!(ask(&mut state, Action::Delete), Ok(None));
     assert_eq!(ask(&mut state, Action::Summarize), Ok(None));
     assert_eq!(ask(&mut state, change(2, 5, 14, Vec::new())), Err(ErrorCode::UnknownTopicOrPartition));
@@ -119,14 +127,15 @@ fn a_group_begins_anew_if_the_log_lacks_records_that_it_knew() {
     ask(&mut state, change(0, 1, 10, vec![batch(11, 11, FINISHED, 1), batch(15, 20, FINISHED, 1)])).unwrap();
     let stored = ask(&mut state, Action::Read { leader_epoch: 2 }).unwrap().unwrap();
     let limits = Limits::DEFAULT;
-    assert!(KeptPartition::load(&stored, 2, (0, 21), &limits).unwrap().1.is_none(), "all are there");
+    let (_, first) = KeptPartition::load(&stored, log_without_history(2, 21), &limits).unwrap();
+    assert_eq!(ask(&mut state, Action::Write(first.unwrap())), Ok(Some(stored)), "all are there");
     for (leader_epoch, latest, start, left) in [
         (2, 17, 10, vec![batch(11, 11, FINISHED, 1), batch(15, 16, FINISHED, 1)]),
         (3, 12, 10, vec![batch(11, 11, FINISHED, 1)]),
         (4, 8, 8, vec![]),
     ] {
         let stored = ask(&mut state, Action::Read { leader_epoch }).unwrap().unwrap();
-        let (kept, first) = KeptPartition::load(&stored, leader_epoch, (0, latest), &limits).unwrap();
+        let (kept, first) = KeptPartition::load(&stored, log_without_history(leader_epoch, latest), &limits).unwrap();
         assert_eq!((kept.machine().start(), kept.machine().batches()), (start, left.clone()));
         let reset = ask(&mut state, Action::Write(first.unwrap())).unwrap().unwrap();
         assert_eq!((reset.start, &reset.batches, reset.leader_epoch), (start, &left, leader_epoch));
@@ -139,8 +148,7 @@ fn odd_writes_are_stored_in_order() {
     ask(&mut state, Action::Read { leader_epoch: 1 }).unwrap();
     let odd = vec![batch(9, Offset::MAX, FINISHED, 1), batch(Offset::MIN, 6, FINISHED, 1), batch(8, 7, 0, 1)];
     for finished_count in [0, -1] {
-        let change =
-            Change { state_epoch: 0, leader_epoch: 1, start: 5, finished_count, log_start: 0, batches: odd.clone() };
+        let change = Change { leader_epoch: 1, start: 5, finished_count, batches: odd.clone(), ..Change::default() };
         let stored = ask(&mut state, Action::Write(change)).unwrap().unwrap();
         assert_eq!(stored.batches, [batch(5, 6, FINISHED, 1), batch(9, Offset::MAX - 1, FINISHED, 1)]);
         assert_eq!(stored.finished_count, i32::MAX);
@@ -164,7 +172,7 @@ fn newer_batches_lie_over_older_ones() {
 }
 
 /// Builds a ShareUpdate record byte for byte in Kafka's format, and replays it.
-fn replay_update(state: &mut State, leader_epoch: i32, start: Offset, batches: &[StateBatch]) {
+pub(super) fn replay_update(state: &mut State, leader_epoch: i32, start: Offset, batches: &[StateBatch]) {
     let key = Bytes::from([&b"\0\x01\0\x01g"[..], &[7; 16], &[0, 0, 0, 3]].concat());
     // Six zero bytes: the value's version (2 bytes) and the snapshot epoch (4 bytes).
     let mut value = vec![0; 6];
@@ -188,7 +196,7 @@ fn replay_update(state: &mut State, leader_epoch: i32, start: Offset, batches: &
 #[test]
 fn kafkas_updates_add_up() {
     let mut state = State::new();
-    ask(&mut state, Action::Initialize { state_epoch: 2, start: NOT_BEGUN }).unwrap();
+    ask(&mut state, Action::Initialize { state_epoch: 2, start: NOT_BEGUN, history: EpochHistory::default() }).unwrap();
     replay_update(&mut state, 4, -1, &[]);
     assert_eq!((state[&key()].start, state[&key()].finished_count), (NOT_BEGUN, -1));
     replay_update(&mut state, 4, 0, &[batch(0, 9, AVAILABLE, 1), batch(10, 19, FINISHED, 1)]);

@@ -91,7 +91,7 @@ impl AlterShareGroupOffsetsRequestTopic {
 }
 
 /// Part of `AlterShareGroupOffsetsRequest`.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct AlterShareGroupOffsetsRequestPartition {
     /// Version 0.
     pub partition_index: i32,
@@ -99,15 +99,25 @@ pub struct AlterShareGroupOffsetsRequestPartition {
     pub start_offset: i64,
     /// Version 0, tag 10000.
     pub finished_ranges: Vec<FinishedRange>,
+    /// Version 0, tag 10001, default -1.
+    pub log_epoch: i32,
+}
+
+impl Default for AlterShareGroupOffsetsRequestPartition {
+    fn default() -> Self {
+        Self { partition_index: 0, start_offset: 0, finished_ranges: Vec::new(), log_epoch: -1 }
+    }
 }
 
 impl AlterShareGroupOffsetsRequestPartition {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let mut value = Self { partition_index: r.i32()?, start_offset: r.i64()?, finished_ranges: Vec::new() };
+        let mut value =
+            Self { partition_index: r.i32()?, start_offset: r.i64()?, finished_ranges: Vec::new(), log_epoch: -1 };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 => value.finished_ranges = r.array(true, 17, |r| FinishedRange::decode(r, version))?,
+                10001 => value.log_epoch = r.i32()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -119,9 +129,16 @@ impl AlterShareGroupOffsetsRequestPartition {
         w.i32(self.partition_index);
         w.i64(self.start_offset);
         let has_finished_ranges = !self.finished_ranges.is_empty();
-        w.uvarint(u32::from(has_finished_ranges));
+        let has_log_epoch = self.log_epoch != -1;
+        w.uvarint(u32::from(has_finished_ranges) + u32::from(has_log_epoch));
         if has_finished_ranges {
             w.tagged_field(10000, |w| w.array(&self.finished_ranges, true, |w, value| value.encode(w, version)))?;
+        }
+        if has_log_epoch {
+            w.tagged_field(10001, |w| {
+                w.i32(self.log_epoch);
+                Ok(())
+            })?;
         }
         Ok(())
     }

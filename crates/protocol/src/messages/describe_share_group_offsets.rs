@@ -293,6 +293,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub waiting: DescribedWaiting,
     /// Versions 0-1, tag 10010, nullable, default null.
     pub finished_bounds: Option<Vec<i64>>,
+    /// Versions 0-1, tag 10011, default -1.
+    pub log_epoch: i32,
     /// Version 1, tag 10020, dropped in others.
     pub jobs: DescribedJobs,
 }
@@ -309,6 +311,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             may_wait: false,
             waiting: DescribedWaiting::default(),
             finished_bounds: None,
+            log_epoch: -1,
             jobs: DescribedJobs::default(),
         }
     }
@@ -326,6 +329,7 @@ impl DescribeShareGroupOffsetsResponsePartition {
             may_wait: false,
             waiting: DescribedWaiting::default(),
             finished_bounds: None,
+            log_epoch: -1,
             jobs: DescribedJobs::default(),
         };
         for _ in 0..r.tagged_field_count()? {
@@ -334,6 +338,7 @@ impl DescribeShareGroupOffsetsResponsePartition {
                 10000 if version >= 1 => value.may_wait = r.bool()?,
                 10001 if version >= 1 => value.waiting = DescribedWaiting::decode(r, version)?,
                 10010 => value.finished_bounds = r.nullable_array(true, 8, Reader::i64)?,
+                10011 => value.log_epoch = r.i32()?,
                 10020 if version >= 1 => value.jobs = DescribedJobs::decode(r, version)?,
                 _ => r.skip_tagged_field(end)?,
             }
@@ -354,9 +359,14 @@ impl DescribeShareGroupOffsetsResponsePartition {
         let has_may_wait = version >= 1 && self.may_wait;
         let has_waiting = version >= 1 && self.waiting != DescribedWaiting::default();
         let has_finished_bounds = self.finished_bounds.is_some();
+        let has_log_epoch = self.log_epoch != -1;
         let has_jobs = version >= 1 && self.jobs != DescribedJobs::default();
         w.uvarint(
-            u32::from(has_may_wait) + u32::from(has_waiting) + u32::from(has_finished_bounds) + u32::from(has_jobs),
+            u32::from(has_may_wait)
+                + u32::from(has_waiting)
+                + u32::from(has_finished_bounds)
+                + u32::from(has_log_epoch)
+                + u32::from(has_jobs),
         );
         if has_may_wait {
             w.tagged_field(10000, |w| {
@@ -373,6 +383,12 @@ impl DescribeShareGroupOffsetsResponsePartition {
                     w.i64(*value);
                     Ok(())
                 })?;
+                Ok(())
+            })?;
+        }
+        if has_log_epoch {
+            w.tagged_field(10011, |w| {
+                w.i32(self.log_epoch);
                 Ok(())
             })?;
         }

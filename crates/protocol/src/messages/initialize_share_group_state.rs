@@ -77,12 +77,22 @@ pub struct PartitionData {
     pub state_epoch: i32,
     /// Version 0.
     pub start_offset: i64,
+    /// Version 0, tag 10002.
+    pub epoch_history: Vec<i64>,
 }
 
 impl PartitionData {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { partition: r.i32()?, state_epoch: r.i32()?, start_offset: r.i64()? };
-        r.skip_tagged_fields()?;
+        let mut value =
+            Self { partition: r.i32()?, state_epoch: r.i32()?, start_offset: r.i64()?, epoch_history: Vec::new() };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10002 => value.epoch_history = r.array(true, 8, Reader::i64)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -90,7 +100,17 @@ impl PartitionData {
         w.i32(self.partition);
         w.i32(self.state_epoch);
         w.i64(self.start_offset);
-        w.uvarint(0);
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(u32::from(has_epoch_history));
+        if has_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

@@ -174,6 +174,8 @@ pub struct PartitionResult {
     pub removed_count: i64,
     /// Version 0, tag 10001.
     pub removed_ms: i64,
+    /// Version 0, tag 10002.
+    pub epoch_history: Vec<i64>,
 }
 
 impl PartitionResult {
@@ -187,12 +189,14 @@ impl PartitionResult {
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
             removed_count: 0,
             removed_ms: 0,
+            epoch_history: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 => value.removed_count = r.i64()?,
                 10001 => value.removed_ms = r.i64()?,
+                10002 => value.epoch_history = r.array(true, 8, Reader::i64)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -209,7 +213,8 @@ impl PartitionResult {
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
         let has_removed_count = self.removed_count != 0;
         let has_removed_ms = self.removed_ms != 0;
-        w.uvarint(u32::from(has_removed_count) + u32::from(has_removed_ms));
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(u32::from(has_removed_count) + u32::from(has_removed_ms) + u32::from(has_epoch_history));
         if has_removed_count {
             w.tagged_field(10000, |w| {
                 w.i64(self.removed_count);
@@ -219,6 +224,15 @@ impl PartitionResult {
         if has_removed_ms {
             w.tagged_field(10001, |w| {
                 w.i64(self.removed_ms);
+                Ok(())
+            })?;
+        }
+        if has_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
                 Ok(())
             })?;
         }

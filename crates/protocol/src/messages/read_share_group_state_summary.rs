@@ -174,6 +174,8 @@ pub struct PartitionResult {
     pub start_offset: i64,
     /// Version 1, default -1, dropped in others.
     pub delivery_complete_count: i32,
+    /// Versions 0-1, tag 10002.
+    pub epoch_history: Vec<i64>,
 }
 
 impl Default for PartitionResult {
@@ -186,13 +188,14 @@ impl Default for PartitionResult {
             leader_epoch: 0,
             start_offset: 0,
             delivery_complete_count: -1,
+            epoch_history: Vec::new(),
         }
     }
 }
 
 impl PartitionResult {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             partition: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string(true)?,
@@ -200,8 +203,16 @@ impl PartitionResult {
             leader_epoch: r.i32()?,
             start_offset: r.i64()?,
             delivery_complete_count: if version >= 1 { r.i32()? } else { -1 },
+            epoch_history: Vec::new(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10002 => value.epoch_history = r.array(true, 8, Reader::i64)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -215,7 +226,17 @@ impl PartitionResult {
         if version >= 1 {
             w.i32(self.delivery_complete_count);
         }
-        w.uvarint(0);
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(u32::from(has_epoch_history));
+        if has_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 

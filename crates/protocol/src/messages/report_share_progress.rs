@@ -57,11 +57,13 @@ pub struct ShareProgress {
     pub pending_dead_letters: i64,
     /// Version 0.
     pub finished: Vec<FinishedOffsets>,
+    /// Version 0, tag 0.
+    pub epoch_history: Vec<i64>,
 }
 
 impl ShareProgress {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             group_id: r.string(true)?,
             topic_id: r.uuid()?,
             partition: r.i32()?,
@@ -69,8 +71,16 @@ impl ShareProgress {
             start_offset: r.i64()?,
             pending_dead_letters: r.i64()?,
             finished: r.array(true, 17, |r| FinishedOffsets::decode(r, version))?,
+            epoch_history: Vec::new(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.epoch_history = r.array(true, 8, Reader::i64)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -82,7 +92,17 @@ impl ShareProgress {
         w.i64(self.start_offset);
         w.i64(self.pending_dead_letters);
         w.array(&self.finished, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(u32::from(has_epoch_history));
+        if has_epoch_history {
+            w.tagged_field(0, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

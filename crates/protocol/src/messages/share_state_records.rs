@@ -69,6 +69,8 @@ pub struct ShareSnapshotValue {
     pub removed_count: i64,
     /// Version 0, tag 10001.
     pub removed_ms: i64,
+    /// Version 0, tag 10002.
+    pub epoch_history: Vec<i64>,
 }
 
 impl Default for ShareSnapshotValue {
@@ -84,6 +86,7 @@ impl Default for ShareSnapshotValue {
             state_batches: Vec::new(),
             removed_count: 0,
             removed_ms: 0,
+            epoch_history: Vec::new(),
         }
     }
 }
@@ -105,6 +108,7 @@ impl Message for ShareSnapshotValue {
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
             removed_count: 0,
             removed_ms: 0,
+            epoch_history: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
@@ -112,6 +116,7 @@ impl Message for ShareSnapshotValue {
                 0 => value.delivery_complete_count = r.i32()?,
                 10000 => value.removed_count = r.i64()?,
                 10001 => value.removed_ms = r.i64()?,
+                10002 => value.epoch_history = r.array(true, 8, Reader::i64)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -131,7 +136,13 @@ impl Message for ShareSnapshotValue {
         let has_delivery_complete_count = self.delivery_complete_count != -1;
         let has_removed_count = self.removed_count != 0;
         let has_removed_ms = self.removed_ms != 0;
-        w.uvarint(u32::from(has_delivery_complete_count) + u32::from(has_removed_count) + u32::from(has_removed_ms));
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(
+            u32::from(has_delivery_complete_count)
+                + u32::from(has_removed_count)
+                + u32::from(has_removed_ms)
+                + u32::from(has_epoch_history),
+        );
         if has_delivery_complete_count {
             w.tagged_field(0, |w| {
                 w.i32(self.delivery_complete_count);
@@ -147,6 +158,15 @@ impl Message for ShareSnapshotValue {
         if has_removed_ms {
             w.tagged_field(10001, |w| {
                 w.i64(self.removed_ms);
+                Ok(())
+            })?;
+        }
+        if has_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
                 Ok(())
             })?;
         }
@@ -264,6 +284,8 @@ pub struct ShareUpdateValue {
     pub delivery_complete_count: i32,
     /// Version 0.
     pub state_batches: Vec<StateBatch>,
+    /// Version 0, tag 10002.
+    pub keeps_epoch_history: bool,
 }
 
 impl Default for ShareUpdateValue {
@@ -274,6 +296,7 @@ impl Default for ShareUpdateValue {
             start_offset: 0,
             delivery_complete_count: -1,
             state_batches: Vec::new(),
+            keeps_epoch_history: false,
         }
     }
 }
@@ -290,11 +313,13 @@ impl Message for ShareUpdateValue {
             start_offset: r.i64()?,
             delivery_complete_count: -1,
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
+            keeps_epoch_history: false,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 0 => value.delivery_complete_count = r.i32()?,
+                10002 => value.keeps_epoch_history = r.bool()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -309,10 +334,17 @@ impl Message for ShareUpdateValue {
         w.i64(self.start_offset);
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
         let has_delivery_complete_count = self.delivery_complete_count != -1;
-        w.uvarint(u32::from(has_delivery_complete_count));
+        let has_keeps_epoch_history = self.keeps_epoch_history;
+        w.uvarint(u32::from(has_delivery_complete_count) + u32::from(has_keeps_epoch_history));
         if has_delivery_complete_count {
             w.tagged_field(0, |w| {
                 w.i32(self.delivery_complete_count);
+                Ok(())
+            })?;
+        }
+        if has_keeps_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.bool(self.keeps_epoch_history);
                 Ok(())
             })?;
         }

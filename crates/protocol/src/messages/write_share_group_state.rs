@@ -85,6 +85,10 @@ pub struct PartitionData {
     pub state_batches: Vec<StateBatch>,
     /// Versions 0-1, tag 10000.
     pub log_start_offset: i64,
+    /// Versions 0-1, tag 10001, default -1.
+    pub lost_from: i64,
+    /// Versions 0-1, tag 10002.
+    pub epoch_history: Vec<i64>,
 }
 
 impl Default for PartitionData {
@@ -97,6 +101,8 @@ impl Default for PartitionData {
             delivery_complete_count: -1,
             state_batches: Vec::new(),
             log_start_offset: 0,
+            lost_from: -1,
+            epoch_history: Vec::new(),
         }
     }
 }
@@ -111,11 +117,15 @@ impl PartitionData {
             delivery_complete_count: if version >= 1 { r.i32()? } else { -1 },
             state_batches: r.array(true, 20, |r| StateBatch::decode(r, version))?,
             log_start_offset: 0,
+            lost_from: -1,
+            epoch_history: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
             match tag {
                 10000 => value.log_start_offset = r.i64()?,
+                10001 => value.lost_from = r.i64()?,
+                10002 => value.epoch_history = r.array(true, 8, Reader::i64)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -133,10 +143,27 @@ impl PartitionData {
         }
         w.array(&self.state_batches, true, |w, value| value.encode(w, version))?;
         let has_log_start_offset = self.log_start_offset != 0;
-        w.uvarint(u32::from(has_log_start_offset));
+        let has_lost_from = self.lost_from != -1;
+        let has_epoch_history = !self.epoch_history.is_empty();
+        w.uvarint(u32::from(has_log_start_offset) + u32::from(has_lost_from) + u32::from(has_epoch_history));
         if has_log_start_offset {
             w.tagged_field(10000, |w| {
                 w.i64(self.log_start_offset);
+                Ok(())
+            })?;
+        }
+        if has_lost_from {
+            w.tagged_field(10001, |w| {
+                w.i64(self.lost_from);
+                Ok(())
+            })?;
+        }
+        if has_epoch_history {
+            w.tagged_field(10002, |w| {
+                w.array(&self.epoch_history, true, |w, value| {
+                    w.i64(*value);
+                    Ok(())
+                })?;
                 Ok(())
             })?;
         }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use raftsman_client::{
-    Acked, Client, ClientError, GroupMetadata, Producer, ProducerOptions, ProducerRecord, TransactionOptions,
-    TransactionalProducer,
+    Acked, Client, ClientError, CommittedOffset, GroupMetadata, Producer, ProducerOptions, ProducerRecord,
+    TransactionOptions, TransactionalProducer,
 };
 use raftsman_types::TopicPartition;
 
@@ -87,8 +87,11 @@ impl JournalWriter {
     ) -> Result<Outcome, ClientError> {
         let mut transaction = self.producer.begin().await?;
         let mut last = None;
+        let offset = CommittedOffset { offset: -1, leader_epoch: letters.partitions.get(at).and_then(|it| it.epoch) };
         let is_overtaken = async {
-            transaction.send_offsets_with_metadata(&self.journal, &[(at.clone(), -1)].into(), &entry.encode()).await?;
+            transaction
+                .send_offsets_with_metadata(&self.journal, &[(at.clone(), offset)].into(), &entry.encode())
+                .await?;
             let mut delivery = None;
             for (_, job) in jobs {
                 delivery = Some(transaction.send(job).await?);

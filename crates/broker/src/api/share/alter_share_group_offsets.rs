@@ -1,15 +1,16 @@
 //! AlterShareGroupOffsets (key 91): sets the offsets of a share group without members (KIP-932).
 
 use raftsman_coordinator::groups::ShareTopicsChange;
-use raftsman_coordinator::share_state::{ACKNOWLEDGED, Action, Change, NOT_BEGUN, StateBatch};
+use raftsman_coordinator::share_state::{ACKNOWLEDGED, Action, Change, EpochHistory, NOT_BEGUN, StateBatch, Stored};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
     AlterShareGroupOffsetsResponse, AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
+use super::truncation::{common_end, current_epoch};
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
@@ -80,28 +81,45 @@ async fn reset(
     state_epoch: i32,
     only_advances: bool,
 ) -> Result<(), ErrorCode> {
-    let send = |action| ask(ctx, group, topic, asked.partition_index, action);
+    let at = TopicIdPartition { topic_id: TopicId(topic), partition: asked.partition_index };
+    let send = |action| ask(ctx, group, topic, at.partition, action);
+    let current = current_epoch(ctx, at)?;
+    let log_epoch = if asked.log_epoch < 0 { current } else { LeaderEpoch(asked.log_epoch) };
+    let history = EpochHistory::of_epoch(log_epoch);
     let start = asked.start_offset;
     if asked.finished_ranges.is_empty() && !only_advances {
-        return send(Action::Initialize { state_epoch, start }).await.map(drop);
+        return send(Action::Initialize { state_epoch, start, history }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
+    let stored = send(Action::Summarize).await?;
+    if only_advances {
+        let stored = match stored {
+            Some(stored) => stored,
+            // A read creates the state, but keeps one that another request has created meanwhile.
+            None => send(Action::Read { leader_epoch: 0 }).await?.unwrap_or_default(),
+        };
+        // Both sets of offsets must refer to the same log before they are merged.
+        let epoch = current.max(log_epoch);
+        let end = common_end(ctx, at, epoch, &history).await?.unwrap_or(Offset::MAX);
+        let Stored { start, batches, .. } = Stored { start, batches, ..Stored::default() }.truncated(end);
+        let change = Change {
+            state_epoch,
+            leader_epoch: stored.leader_epoch,
+            history: EpochHistory::of_epoch(epoch),
+            lost_from: common_end(ctx, at, epoch, &stored.history).await?,
+            start,
+            batches,
+            ..Change::default()
+        };
+        return send(Action::Write(change)).await.map(drop);
+    }
+    if stored.is_none() {
+        send(Action::Initialize { state_epoch, start: NOT_BEGUN, history: history.clone() }).await?;
+    }
     // One write replaces both the start offset and the ranges, so that an interruption leaves the previous state.
-    let leader_epoch = if let Some(stored) = send(Action::Summarize).await? {
-        stored.leader_epoch
-    } else if only_advances {
-        // A read creates the state, but keeps one that another request has created meanwhile.
-        send(Action::Read { leader_epoch: 0 }).await?;
-        0
-    } else {
-        send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
-        let at = TopicIdPartition { topic_id: TopicId(topic), partition: asked.partition_index };
-        ctx.state.metadata.load().partition(at).map_or(0, |partition| partition.leader_epoch.0)
-    };
-    let finished_count = if only_advances { 0 } else { -1 };
-    send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count, log_start: 0, batches }))
-        .await
-        .map(drop)
+    let leader_epoch = stored.map_or(current.0, |stored| stored.leader_epoch);
+    let change = Change { state_epoch, leader_epoch, history, start, finished_count: -1, batches, ..Change::default() };
+    send(Action::Write(change)).await.map(drop)
 }
 
 /// Converts the request's finished ranges to acknowledged state batches. Returns `None` unless the ranges are sorted,

@@ -18,6 +18,7 @@ use raftsman_replica::Isolation;
 use raftsman_types::{ErrorCode, Offset, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
+use super::truncation::in_current_log;
 use super::{finished, jobs, waiting};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
@@ -29,7 +30,7 @@ const LIST_OFFSETS_VERSION: i16 = 7;
 /// The timeout of a ListOffsets request to a partition's leader.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the offsets that the share coordinators have stored.
+/// Returns the offsets that the share coordinators have stored, without those that the logs have lost.
 pub async fn handle(
     ctx: &Context,
     request: DescribeShareGroupOffsetsRequest,
@@ -118,6 +119,9 @@ async fn describe_one(
         Err(error) => return DescribeShareGroupOffsetsResponsePartition { error_code: error.code(), ..none },
     };
     let latest = latest(ctx, name, at).await;
+    let current = if latest.is_some() { in_current_log(ctx, group, at, stored.clone()).await.ok() } else { None };
+    let latest = latest.filter(|_| current.is_some());
+    let stored = current.unwrap_or(stored);
     let waiting = if may_wait && latest.is_some() { waiting::ask_leader(ctx, group, name, at).await } else { None };
     let lag = match latest {
         Some(latest) if stored.finished_count >= 0 => (latest - stored.start - i64::from(stored.finished_count)).max(0),

@@ -1,14 +1,18 @@
 //! Reports the records that a share group has finished after its start offset, which cluster links copy.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_coordinator::share_state::{Action, Reply};
+use raftsman_coordinator::share_state::{Action, Stored};
 use raftsman_protocol::Str;
-use raftsman_protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseGroup;
-use raftsman_types::Uuid;
+use raftsman_protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
+};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::ask;
+use super::truncation::{in_current_log, with_batches};
 use crate::api::Context;
 
 /// Completes the partitions that have a start offset. A repeated partition is left as it is, to bound the response.
@@ -20,14 +24,14 @@ pub(super) async fn add(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsRe
             begun.retain(|it| {
                 it.start_offset >= 0 && seen.insert((group.group_id.clone(), topic.topic_id, it.partition_index))
             });
-            let reads =
-                Vec::from_iter(begun.iter().map(|it| read(ctx, &group.group_id, topic.topic_id, it.partition_index)));
+            let reads = Vec::from_iter(begun.iter().map(|it| read(ctx, &group.group_id, topic.topic_id, it)));
             for (state, partition) in join_all(reads).await.into_iter().zip(begun) {
-                match state.map(Option::unwrap_or_default) {
+                match state {
                     Ok(stored) => {
                         let bounds = stored.finished_ranges().into_iter().flat_map(|range| [range.start, range.end]);
                         partition.start_offset = stored.start;
                         partition.finished_bounds = Some(bounds.collect());
+                        partition.log_epoch = stored.history.epoch().map_or(-1, |epoch| epoch.0);
                     }
                     Err(error) => partition.error_code = error.code(),
                 }
@@ -36,12 +40,21 @@ pub(super) async fn add(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsRe
     }
 }
 
-async fn read(ctx: &Context, group: &Str, topic: Uuid, partition: i32) -> Reply {
-    match ask(ctx, group, topic, partition, Action::Summarize).await? {
-        // A summary from another broker has no batches. With the stored leader epoch, a read changes nothing.
-        Some(summary) if summary.finished_count != 0 && summary.batches.is_empty() => {
-            ask(ctx, group, topic, partition, Action::Read { leader_epoch: summary.leader_epoch }).await
-        }
-        stored => Ok(stored),
+/// If the partition leader is unavailable, returns the state as it is stored, with its earlier epoch.
+async fn read(
+    ctx: &Context,
+    group: &Str,
+    topic: Uuid,
+    described: &DescribeShareGroupOffsetsResponsePartition,
+) -> Result<Arc<Stored>, ErrorCode> {
+    let at = TopicIdPartition { topic_id: TopicId(topic), partition: described.partition_index };
+    let Some(summary) = ask(ctx, group, topic, at.partition, Action::Summarize).await? else {
+        return Ok(Arc::default());
+    };
+    let stored = with_batches(ctx, group, at, summary).await?;
+    // Without a lag, the leader has just failed to respond.
+    if described.lag < 0 {
+        return Ok(stored);
     }
+    Ok(in_current_log(ctx, group, at, Arc::clone(&stored)).await.unwrap_or(stored))
 }

@@ -13,6 +13,7 @@ pub(super) mod share_fetch;
 pub(super) mod share_group_describe;
 pub(super) mod share_group_heartbeat;
 pub(super) mod state;
+mod truncation;
 mod waiting;
 
 use raftsman_metadata::features;

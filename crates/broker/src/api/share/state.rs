@@ -2,7 +2,7 @@
 //! brokers may send them.
 
 use futures::future::join_all;
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, StateBatch};
+use raftsman_coordinator::share_state::{Action, Change, EpochHistory, Key, NOT_BEGUN, Reply, Request, StateBatch};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize, read_share_group_state as read,
@@ -33,7 +33,8 @@ pub async fn initialize(
     let group = &request.group_id;
     let results = request.topics.into_iter().map(async |topic| {
         let partitions = topic.partitions.iter().map(async |asked| {
-            let action = Action::Initialize { state_epoch: asked.state_epoch, start: asked.start_offset };
+            let history = EpochHistory::from_pairs(&asked.epoch_history);
+            let action = Action::Initialize { state_epoch: asked.state_epoch, start: asked.start_offset, history };
             let reply = ask(ctx, group, topic.topic_id, asked.partition, action).await;
             initialize::PartitionResult { partition: asked.partition, error_code: code(&reply), ..Default::default() }
         });
@@ -65,6 +66,7 @@ pub async fn read(
                 error_code,
                 state_epoch: stored.as_ref().map_or(0, |stored| stored.state_epoch),
                 start_offset: stored.as_ref().map_or(NOT_BEGUN, |stored| stored.start),
+                epoch_history: stored.as_ref().map(|stored| stored.history.to_pairs()).unwrap_or_default(),
                 removed_count: stored.as_ref().map_or(0, |stored| stored.removed_count),
                 removed_ms: stored.as_ref().map_or(0, |stored| stored.removed_ms),
                 state_batches: stored.iter().flat_map(|stored| &stored.batches).map(batch).collect(),
@@ -102,6 +104,8 @@ fn change(asked: &write::PartitionData, version: i16) -> Change {
     Change {
         state_epoch: asked.state_epoch,
         leader_epoch: asked.leader_epoch,
+        history: EpochHistory::from_pairs(&asked.epoch_history),
+        lost_from: (asked.lost_from >= 0).then_some(asked.lost_from),
         start: asked.start_offset,
         // Version 0 has no `delivery_complete_count`.
         finished_count: if version == 0 { 0 } else { asked.delivery_complete_count },
@@ -143,6 +147,7 @@ pub async fn summarize(
                 state_epoch: stored.as_ref().map_or(0, |stored| stored.state_epoch),
                 leader_epoch: stored.as_ref().map_or(0, |stored| stored.leader_epoch),
                 start_offset: stored.as_ref().map_or(NOT_BEGUN, |stored| stored.start),
+                epoch_history: stored.as_ref().map(|stored| stored.history.to_pairs()).unwrap_or_default(),
                 delivery_complete_count: stored.as_ref().map_or(-1, |stored| stored.finished_count),
                 ..Default::default()
             }

@@ -15,7 +15,8 @@ fn kafkas_log() -> Arc<FakeLog> {
     let log = Arc::new(FakeLog::default());
     for (offset, partition) in (0..=5).flat_map(|offset| [(offset, 0), (offset, 1)]) {
         let batches = vec![StateBatch { first: offset, last: offset, state: 2, deliveries: 1 }];
-        let update = Update { snapshot_epoch: 0, leader_epoch: 0, start: 0, finished_count: -1, batches };
+        let update =
+            Update { snapshot_epoch: 0, leader_epoch: 0, start: 0, finished_count: -1, keeps_history: false, batches };
         let value = if offset == 0 { Value::Snapshot(Arc::default()) } else { Value::Update(update) };
         let record = share_state::Record { key: Key { group: "g".into(), topic: DATA.0, partition }, value };
         log.put(batches::encode(&[record], None, WallTime(0), LIMITS).unwrap().remove(0));

@@ -4,7 +4,7 @@
 use super::Acknowledgement::{Accept, Reject, Release};
 use super::*;
 use crate::runtime::{Machine, Record as _};
-use crate::share_state::tests::write;
+use crate::share_state::tests::{log_without_history, write};
 use crate::share_state::{Action, Record, ShareState, State, Value};
 
 const DELAYED: DeliveryRules = DeliveryRules { delay_ms: Some(0), is_ordered: false, is_read_committed: false };
@@ -30,7 +30,8 @@ impl Queue {
         let log =
             (0..).zip(records).map(|(first, (timestamp, key))| InspectedRecords { first, last: first, timestamp, key });
         let mut coordinator = State::new();
-        let compacted = write(&mut coordinator, Action::Initialize { state_epoch: 0, start: 0 });
+        let compacted =
+            write(&mut coordinator, Action::Initialize { state_epoch: 0, start: 0, history: Default::default() });
         let kept = load(&coordinator, &limits);
         Queue { log: log.collect(), limits, rules, kept, now: at(0), wall_ms: 0, coordinator, compacted }
     }
@@ -112,7 +113,7 @@ impl Queue {
 }
 
 fn load(coordinator: &State, limits: &Limits) -> KeptPartition {
-    KeptPartition::load(coordinator.values().next().unwrap(), 0, (0, Offset::MAX), limits).unwrap().0
+    KeptPartition::load(coordinator.values().next().unwrap(), log_without_history(0, Offset::MAX), limits).unwrap().0
 }
 
 fn with_backoff(seconds: u64) -> Limits {
@@ -321,7 +322,7 @@ fn a_reset_is_detected_even_if_it_reuses_the_state_epoch() {
         queue.store();
         assert!(!queue.was_reset());
         write(&mut queue.coordinator, Action::Delete);
-        write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start });
+        write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start, history: Default::default() });
         assert!(queue.was_reset(), "{start}");
     }
 }
@@ -395,7 +396,7 @@ fn a_reset_to_the_same_offset_and_epoch_is_detected_by_the_missing_attempts() {
     queue.acknowledge("a", &[0], Release);
     queue.store();
     write(&mut queue.coordinator, Action::Delete);
-    write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start: 0 });
+    write(&mut queue.coordinator, Action::Initialize { state_epoch: 0, start: 0, history: Default::default() });
     assert!(queue.kept.confirmed().needs_batches(queue.coordinator.values().next().unwrap()));
     assert!(queue.was_reset());
 }

@@ -1,7 +1,9 @@
 //! `raftsman queues purge`. It moves only the queue's own offsets, so other readers of the topics lose nothing.
 
+use std::collections::BTreeMap;
+
 use clap::Args;
-use raftsman_client::{Client, Offsets};
+use raftsman_client::Client;
 use raftsman_queues::{DeadLetters, Selection, Status, log_ranges};
 use serde_json::json;
 
@@ -59,16 +61,16 @@ pub async fn purge(client: &Client, arguments: &Purge, servers: &str, format: Fo
         }
         jobs
     } else {
-        let mut ends = Offsets::new();
+        let mut ends = BTreeMap::new();
         for topic in queue.topics() {
-            ends.extend(log_ranges(client, topic).await?.into_iter().map(|(at, log)| (at, log.end)));
+            ends.extend(log_ranges(client, topic).await?.into_iter().map(|(at, log)| (at, log.position(log.end))));
         }
         let status = Status::of(client, &queue).await;
         let jobs = status.json["unfinished"].as_i64().ok_or_else(|| Failure::Message(status.problems.join("; ")))?;
         if !arguments.dry_run {
             queue.group.iter().try_for_each(check_inactive)?;
             ask(jobs)?;
-            client.alter_share_offsets(name, &ends).await?;
+            client.write_share_offsets(name, ends, false).await?;
         }
         jobs
     };

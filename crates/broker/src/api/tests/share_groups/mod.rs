@@ -285,7 +285,7 @@ fn waiting(sole: &SoleBroker) -> Option<WaitingSummary> {
 
 async fn reset_offset(sole: &SoleBroker, start: i64) {
     let key = Key { group: GROUP.into(), topic: AT.topic_id.0, partition: 0 };
-    let reset = Request { key, action: Action::Initialize { state_epoch: 1, start } };
+    let reset = Request { key, action: Action::Initialize { state_epoch: 1, start, history: Default::default() } };
     sole.broker.state.share_states.ask(&reset, Duration::from_secs(60)).await.unwrap();
 }
 

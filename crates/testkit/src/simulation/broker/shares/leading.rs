@@ -1,8 +1,8 @@
 use raftsman_broker::sim::{batches, found, inspect, is_temporary, only_acquired, with_any};
 use raftsman_coordinator::share_partition::{
-    AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits, SessionEnd, SharePartition,
+    AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, LeaderLog, Limits, SessionEnd, SharePartition,
 };
-use raftsman_coordinator::share_state::{Action, Key, Reply, Request, Stored};
+use raftsman_coordinator::share_state::{Action, EpochHistory, Key, Reply, Request, Stored};
 use raftsman_protocol::Str;
 use raftsman_records::RecordBatch;
 use raftsman_replica::{Clock, FetchError, FetchRead, Isolation, ReplicaManager, ReplicaRole};
@@ -125,13 +125,8 @@ impl BrokerProcess {
 
     /// Continues from the state that the previous leader stored.
     fn begin(&mut self, origin: &ShareLeader, limits: &Limits, stored: &Stored, env: &mut Environment) -> LeadingStage {
-        let offset = |timestamp| {
-            let (manager, ShareLeader { at, epoch, .. }) = (self.replicas.manager(), origin);
-            let listed = manager.list_offset(*at, timestamp, Isolation::ReadUncommitted, Some(*epoch));
-            listed.map(|listed| listed.offset).map_err(|error| error.error_code())
-        };
-        let bounds = offset(LATEST).and_then(|latest| Ok((offset(EARLIEST)?, latest)));
-        let mut loaded = bounds.and_then(|bounds| KeptPartition::load(stored, origin.epoch.0, bounds, limits));
+        let log = leader_log(self.replicas.manager(), origin, stored).map_err(|error| error.error_code());
+        let mut loaded = log.and_then(|log| KeptPartition::load(stored, log, limits));
         if let Ok((kept, _)) = &mut loaded {
             kept.machine_mut().restart_backoffs(self.now(), limits, None);
         }
@@ -291,6 +286,19 @@ impl BrokerProcess {
 
 fn key(origin: &ShareLeader) -> Key {
     Key { group: origin.group.clone(), topic: origin.at.topic_id.0, partition: origin.at.partition }
+}
+
+fn leader_log(replicas: &ReplicaManager, origin: &ShareLeader, stored: &Stored) -> Result<LeaderLog, FetchError> {
+    let ShareLeader { at, epoch, .. } = *origin;
+    let list = |timestamp| replicas.list_offset(at, timestamp, Isolation::ReadUncommitted, Some(epoch));
+    let end_of = |wanted| replicas.offset_for_leader_epoch(at, Some(epoch), wanted);
+    let latest = list(LATEST)?.offset;
+    let mut comparison = stored.history.compare(epoch);
+    while let Some(wanted) = comparison.next_epoch() {
+        comparison.observe(end_of(wanted)?);
+    }
+    let history = EpochHistory::of_log(epoch, end_of)?;
+    Ok(LeaderLog { epoch, history, first: list(EARLIEST)?.offset, latest, common_end: comparison.common_end() })
 }
 
 /// Reads batches, and trims the share partition to the log.
