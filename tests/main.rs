@@ -11,6 +11,7 @@ mod harness;
 mod kubernetes;
 mod late_requests;
 mod links;
+mod lost_tails;
 mod platforms;
 mod power_cuts;
 mod queues;

@@ -14,6 +14,7 @@ mod leftovers;
 mod living;
 mod machines;
 mod metadata_store;
+mod queues;
 mod single_node;
 mod trials;
 

@@ -1,0 +1,117 @@
+//! Cluster links, tiered storage and backups.
+
+use raftsman_client::OffsetAt;
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
+
+use super::rig::{Rig, values};
+use crate::cluster::backup::restores::{directory_bucket, size, wait_for_backup};
+use crate::links::rig::{Side, at};
+use crate::links::streams::share;
+use crate::queues::rig::{options, start};
+
+fn bucket_settings(url: &str) -> [(&str, &str); 4] {
+    [
+        ("remote.log.storage.system.enable", "true"),
+        ("remote.log.manager.task.interval.ms", "100"),
+        ("backup.interval.ms", "500"),
+        ("remote.storage.url", url),
+    ]
+}
+
+fn start_reading(side: &Side) {
+    side.run("kafka-configs --alter --group workers --add-config share.auto.offset.reset=earliest");
+    side.write("jobs", "a b");
+    assert_eq!(share(side, "workers", 2), [0, 1]);
+}
+
+fn write_and_consume(side: &Side) {
+    side.write("jobs", "lost lost");
+    assert_eq!(share(side, "workers", 2), [2, 3]);
+}
+
+#[test]
+fn a_link_copies_no_progress_in_records_that_the_source_has_lost() {
+    let mut source = Rig::start(&[]);
+    source.create_replicated("jobs", &[]);
+    start_reading(&source.side);
+    source.lose("jobs", write_and_consume);
+    source.side.write("jobs", "c d e");
+    let (_destination, new) = start(&options(1, &[]));
+    new.follow(&source.side, "--topics jobs");
+    new.promote("");
+    assert_eq!(share(&new, "workers", 3), [2, 3, 4]);
+}
+
+#[test]
+fn a_mirror_that_loses_its_tail_copies_it_again_and_a_failover_skips_nothing() {
+    let (_source, old) = start(&options(1, &[]));
+    old.create_topic("jobs", 1, &[]);
+    start_reading(&old);
+    let mut mirror = Rig::start(&[]);
+    mirror.side.follow(&old, "--topics jobs");
+    mirror.side.wait_for_row("jobs 0 following 2 2 0");
+    mirror.replicate("jobs");
+    mirror.lose("jobs", |new| {
+        old.write("jobs", "c");
+        new.wait_for_row("jobs 0 following 3 3 0");
+    });
+    mirror.side.wait_for_row("jobs 0 following 3 3 0");
+    assert_eq!(mirror.side.read("jobs"), "0:a 1:b 2:c");
+
+    mirror.lose("jobs", |new| {
+        old.write("jobs", "d e");
+        assert_eq!(share(&old, "workers", 3), [2, 3, 4]);
+        old.commit("jobs", 5);
+        new.wait_for_output("kafka-share-groups --describe --group workers", "jobs 0 5 0");
+        wait_until("the consumer group's offset", WAIT_TIMEOUT, || new.committed("jobs") == Some(5));
+        new.run("link pause east");
+    });
+    mirror.side.run("link failover east");
+    mirror.side.write("jobs", "x y z");
+    assert_eq!(share(&mirror.side, "workers", 3), [3, 4, 5]);
+    assert_eq!(mirror.side.committed("jobs"), Some(3));
+}
+
+#[test]
+fn a_backup_drops_lost_records_and_a_restore_drops_the_progress_in_them() {
+    let (_directory, url) = directory_bucket();
+    let mut rig = Rig::start(&bucket_settings(&url));
+    rig.create_replicated("jobs", &[]);
+    start_reading(&rig.side);
+    let tools = rig.cluster.tools();
+    rig.lose("jobs", |side| {
+        write_and_consume(side);
+        wait_for_backup(&["--from", &url], &[("jobs", 4)]);
+    });
+    rig.side.write("jobs", "c d e");
+    let topics = ["jobs", "__consumer_offsets", "__share_group_state"];
+    wait_for_backup(&["--from", &url], &topics.map(|topic| (topic, size(&tools, topic))));
+    rig.cluster.kill_all_at_once();
+
+    let (_cluster, new) = start(&options(1, &bucket_settings(&url)));
+    new.run(&format!("restore --from {url}"));
+    assert_eq!(new.read("jobs"), "0:a 1:b 2:c 3:d 4:e");
+    assert_eq!(share(&new, "workers", 3), [2, 3, 4]);
+}
+
+#[test]
+fn tiered_records_outlive_an_unclean_election_and_a_share_group_keeps_its_place_in_them() {
+    let (_directory, url) = directory_bucket();
+    let mut rig = Rig::start(&[&bucket_settings(&url)[..], &[("log.retention.check.interval.ms", "100")]].concat());
+    let tiered = [("remote.storage.enable", "true"), ("segment.ms", "100"), ("local.retention.ms", "1")];
+    rig.create_replicated("jobs", &tiered);
+    let wait_until_remote = |side: &Side, end| {
+        wait_until("the upload", WAIT_TIMEOUT, || side.offset(&at("jobs", 0), OffsetAt::EarliestLocal) == end);
+    };
+    start_reading(&rig.side);
+    rig.lose("jobs", |side| {
+        side.write("jobs", &values(2..4));
+        assert_eq!(share(side, "workers", 2), [2, 3]);
+        wait_until_remote(side, 4);
+    });
+    rig.side.write("jobs", "c d");
+    wait_until_remote(&rig.side, 6);
+    rig.fail_over("jobs");
+    assert_eq!(rig.side.read("jobs"), "0:a 1:b 2:2 3:3 4:c 5:d");
+    assert_eq!(share(&rig.side, "workers", 2), [4, 5]);
+}
