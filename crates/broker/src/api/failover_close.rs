@@ -7,8 +7,9 @@
 //! librdkafka resends the batches of an abandoned broker even with `retries=0`, and versions before 2.10 send newer
 //! batches to the new leader first. librdkafka has separate connections to coordinators, and those stay open.
 //!
-//! Idle connections stay open too. One that has only asked for metadata may be a quiet producer's, and once librdkafka has
-//! lost a connection to every broker, it discards all but its bootstrap servers.
+//! A quiet producer does not reconnect, and once librdkafka has lost a connection to every broker, it discards all but its
+//! bootstrap servers. Connections that have only asked for metadata therefore stay open, and every second broker closes only
+//! the connections that are in use.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,9 +39,18 @@ const STAGGER: Duration = Duration::from_secs(2);
 /// The pause after each connection, which limits the rate of reconnects.
 const CLOSE_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The librdkafka connections of a broker. Each is sent the time since which Metadata responses omit a silent broker.
+/// The librdkafka connections of a broker.
 #[derive(Default)]
-pub struct FailoverClose(Mutex<Vec<oneshot::Sender<Instant>>>);
+pub struct FailoverClose(Mutex<Vec<oneshot::Sender<Failure>>>);
+
+/// What a connection learns about a silent broker.
+#[derive(Clone, Copy)]
+pub(super) struct Failure {
+    /// The time since which Metadata responses omit the broker.
+    pub omitted: Instant,
+    /// Whether a connection stays open if it has neither produced nor fetched since then.
+    pub spares_quiet: bool,
+}
 
 impl FailoverClose {
     /// Watches the metadata for failed brokers. `is_silent` probes a broker with a timeout.
@@ -62,27 +72,27 @@ impl FailoverClose {
             let probes = join_all(probes);
             let silent: Vec<BrokerId> = probes.await.into_iter().flatten().collect();
             handled = lost;
-            let Some(delay) = close_delay(&metadata.load(), this_broker).filter(|_| !silent.is_empty()) else {
+            let Some(is_second) = is_second(&metadata.load(), this_broker).filter(|_| !silent.is_empty()) else {
                 continue;
             };
-            sleep_until(omitted + delay).await;
+            sleep_until(omitted + if is_second { METADATA_LAG + STAGGER } else { METADATA_LAG }).await;
             if let Some(broker) = silent.iter().find(|id| is_lost(**id)) {
                 tracing::info!(%broker, "a broker has failed silently: prompting librdkafka clients to refresh their metadata");
-                self.notify(omitted).await;
+                self.notify(Failure { omitted, spares_quiet: is_second }).await;
             }
         }
     }
 
-    pub(super) async fn notify(&self, since: Instant) {
+    pub(super) async fn notify(&self, failure: Failure) {
         let subscribers = std::mem::take(&mut *self.0.lock());
         for subscriber in subscribers {
-            if subscriber.send(since).is_ok() {
+            if subscriber.send(failure).is_ok() {
                 sleep(CLOSE_INTERVAL).await;
             }
         }
     }
 
-    pub(super) fn subscribe(&self) -> oneshot::Receiver<Instant> {
+    pub(super) fn subscribe(&self) -> oneshot::Receiver<Failure> {
         let (sender, receiver) = oneshot::channel();
         let mut subscribers = self.0.lock();
         // Remove closed connections in amortized constant time.
@@ -96,12 +106,12 @@ impl FailoverClose {
     }
 }
 
-/// How long this broker waits once Metadata omits the failed broker. Returns `None` if this broker is not active, or if
+/// Whether this broker is in the half that closes its connections later. Returns `None` if this broker is not active, or if
 /// clients have no other broker to ask.
-fn close_delay(image: &MetadataImage, this_broker: BrokerId) -> Option<Duration> {
+fn is_second(image: &MetadataImage, this_broker: BrokerId) -> Option<bool> {
     let active = || image.brokers.keys().filter(|id| image.is_active(**id));
     let rank = active().position(|id| *id == this_broker).filter(|_| active().count() > 1)?;
-    Some(if rank % 2 == 0 { METADATA_LAG } else { METADATA_LAG + STAGGER })
+    Some(rank % 2 == 1)
 }
 
 /// What a connection is used for, according to its requests.
@@ -121,16 +131,21 @@ pub(super) struct CloseSubscription {
     usage: Usage,
     /// The time of the last Metadata request.
     refreshed_at: Option<Instant>,
-    failure: Option<oneshot::Receiver<Instant>>,
+    /// The time of the last Produce or Fetch request.
+    used_at: Option<Instant>,
+    failure: Option<oneshot::Receiver<Failure>>,
 }
 
 impl CloseSubscription {
     pub(super) fn on_request(&mut self, key: ApiKey) {
-        match key {
-            ApiKey::Produce => self.usage = Usage::Producer,
-            ApiKey::Fetch => self.usage = Usage::Consumer,
-            ApiKey::Metadata => self.refreshed_at = Some(Instant::now()),
-            _ => {}
+        self.usage = match key {
+            ApiKey::Produce => Usage::Producer,
+            ApiKey::Fetch => Usage::Consumer,
+            ApiKey::Metadata => return self.refreshed_at = Some(Instant::now()),
+            _ => return,
+        };
+        if self.is_librdkafka != Some(false) {
+            self.used_at = Some(Instant::now());
         }
     }
 
@@ -148,10 +163,13 @@ impl CloseSubscription {
             return Poll::Pending;
         }
         loop {
-            let since = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
+            let failure = ready!(self.failure.get_or_insert_with(|| source.subscribe()).poll_unpin(cx));
             self.failure = None;
-            let is_stale = since.is_ok_and(|since| self.refreshed_at.is_none_or(|refreshed_at| refreshed_at < since));
-            if is_stale && (self.usage != Usage::Producer || produced.is_idempotent.load(Ordering::Relaxed)) {
+            let Ok(Failure { omitted, spares_quiet }) = failure else { continue };
+            let is_stale = self.refreshed_at < Some(omitted);
+            let is_spared = spares_quiet && self.used_at < Some(omitted);
+            let may_refresh = self.usage != Usage::Producer || produced.is_idempotent.load(Ordering::Relaxed);
+            if is_stale && may_refresh && !is_spared {
                 return Poll::Ready(());
             }
         }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout};
 
 use super::broker;
 use super::sole::{SoleBroker, batch, now_ms};
-use crate::api::FailoverClose;
+use crate::api::failover_close::{FailoverClose, Failure};
 use crate::cluster::MetadataCache;
 
 async fn connect(software: &'static str) -> SoleBroker {
@@ -31,9 +31,13 @@ async fn connect(software: &'static str) -> SoleBroker {
 }
 
 async fn is_closed_by_failure(sole: &SoleBroker, omitted: Instant) -> bool {
+    is_closed_by(sole, Failure { omitted, spares_quiet: false }).await
+}
+
+async fn is_closed_by(sole: &SoleBroker, failure: Failure) -> bool {
     let is_closed = || sole.broker.client.lock().poll_close(&mut Context::from_waker(Waker::noop())).is_ready();
     assert!(!is_closed());
-    sole.broker.state.failover_close.notify(omitted).await;
+    sole.broker.state.failover_close.notify(failure).await;
     is_closed()
 }
 
@@ -57,6 +61,16 @@ async fn only_consumers_and_idempotent_producers_of_librdkafka_are_disconnected(
         assert!(!is_closed_by_failure(&consumer, omitted).await, "it has current metadata");
         assert_eq!(is_closed_by_failure(&consumer, Instant::now()).await, expected, "{software}");
     }
+}
+
+#[tokio::test]
+async fn every_second_broker_closes_only_connections_that_are_in_use() {
+    let sole = connect("librdkafka").await;
+    sole.fetch(0, 1000, 12).await;
+    let failure = Failure { omitted: Instant::now(), spares_quiet: true };
+    assert!(!is_closed_by(&sole, failure).await);
+    sole.fetch(0, 1000, 12).await;
+    assert!(is_closed_by(&sole, failure).await);
 }
 
 /// Whether broker 1 notifies its connections after broker 2 has gone through `states`.
