@@ -18,6 +18,7 @@ use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
 use super::registry::{APIS, Api, Call, reject_version};
 use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
+use crate::coordinator::CommitOrder;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::share::ShareConnection;
 
@@ -34,7 +35,7 @@ struct ClientConnection {
     peer: Arc<Peer>,
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     produced: Arc<ProduceHistory>,
-    commit_order: Arc<tokio::sync::Mutex<()>>,
+    commit_order: Arc<CommitOrder>,
     last_fetch: Arc<LastFetch>,
     share: Arc<ShareConnection>,
     is_closed: Arc<AtomicBool>,

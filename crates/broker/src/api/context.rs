@@ -17,7 +17,7 @@ use super::redirect::Redirect;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{
-    CLOCK, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
+    CLOCK, CommitOrder, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
 };
 use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
@@ -38,8 +38,7 @@ pub struct Context<S = BrokerState> {
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     /// The state shared by the connection's produce requests.
     pub produced: Arc<ProduceHistory>,
-    /// Keeps the connection's overlapping OffsetCommit requests in order.
-    pub commit_order: Arc<tokio::sync::Mutex<()>>,
+    pub commit_order: Arc<CommitOrder>,
     pub last_fetch: Arc<LastFetch>,
     /// The connection's share sessions.
     pub share: Arc<ShareConnection>,

@@ -110,6 +110,13 @@ pub(super) fn subscriber(ctx: &Context) -> Subscriber {
     Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() }
 }
 
-pub(super) fn unexpected_reply(api: &str, reply: &Reply) -> CloseReason {
-    CloseReason::because(format!("unexpected coordinator response to {api}: {reply:?}"))
+/// The reason to close the connection if the coordinator's reply is no response to the request. A late request gets no
+/// error, because a client that is still there would repeat it on the same connection for ever.
+pub(super) fn close_reason(api: &str, reply: &Reply) -> CloseReason {
+    CloseReason::because(match reply {
+        Reply::Late(late) => {
+            format!("a newer connection may have overtaken its {api} for the group {:?}", late.group_id)
+        }
+        other => format!("unexpected coordinator response to {api}: {other:?}"),
+    })
 }

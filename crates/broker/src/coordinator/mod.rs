@@ -12,6 +12,7 @@
 
 mod announced_commits;
 mod batches;
+mod commit_order;
 mod coordinator_log;
 mod incident_log;
 mod loader;
@@ -37,6 +38,7 @@ use raftsman_coordinator::runtime::Machine;
 use raftsman_coordinator::share_state::ShareState;
 use raftsman_coordinator::transactions::Transactions;
 
+pub use commit_order::{CommitConnection, CommitOrder};
 use coordinator_log::CoordinatorLog;
 pub use loader::is_readable;
 pub use markers::MarkerWriter;

@@ -17,7 +17,7 @@ use tokio::sync::{Mutex, oneshot};
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
-use super::{CLOCK, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
+use super::{CLOCK, CommitConnection, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
 /// A function that creates topics. It returns an error message if any topic still does not exist afterwards.
@@ -108,19 +108,25 @@ impl CoordinatorService {
         self.response_or_rejection(request_context, request, self.put(request_context, request, None)).await
     }
 
-    /// Like [`ask`](Self::ask), but requests with the same `order` reach their shards in the order of their first polls.
+    /// Like [`ask`](Self::ask), but the commits of a connection reach their shards in the order of their first polls.
     /// They wait for their records concurrently, and so share a flush.
     pub async fn ask_in_order(
         &self,
-        order: &tokio::sync::Mutex<()>,
+        connection: CommitConnection<'_>,
         request_context: &RequestContext,
         request: &Request,
     ) -> Reply {
-        // A task that has used up its budget would otherwise yield without joining the mutex's queue.
-        let turn = tokio::task::unconstrained(order.lock()).await;
-        self.wait_until_loaded(request).await;
-        self.prove_leadership(request).await;
-        let response = self.put(request_context, request, None);
+        let mut turn = connection.take_turn().await;
+        let response = loop {
+            self.wait_until_loaded(request).await;
+            self.prove_leadership(request).await;
+            let connected_at = turn.connected_at(request, request_context.connected_at);
+            let response = self.put(&RequestContext { connected_at, ..request_context.clone() }, request, None);
+            match &response {
+                Ok(Ok(Reply::Late(late))) if connection.confirm(&mut turn, request, late).await => {}
+                _ => break response,
+            }
+        };
         drop(turn);
         self.response_or_rejection(request_context, request, response).await
     }

@@ -83,9 +83,11 @@ impl Groups {
             Err(error) => return ctx.reply(origin.request, Reply::OffsetCommit(rejected_commit(request, error))),
         };
         if let Some(connection) = origin.connection {
-            let sender = Sender { connection, member_id: &request.member_id, producer: producer.map(|it| it.id) };
-            if !self.offset_writers.admit(ctx.stored, sender, &records) {
-                return ctx.reply(origin.request, Reply::Late(request.group_id.clone()));
+            let sender = Sender { connection, member_id: &request.member_id, is_transactional: producer.is_some() };
+            if let Err(late) = self.offset_writers.admit(ctx.stored, sender, &records) {
+                // The connection's later commits wait for this verdict, which reveals no state.
+                ctx.depend_on([]);
+                return ctx.reply(origin.request, Reply::Late(late));
             }
         }
         match producer {

@@ -1,87 +1,76 @@
-//! Recognizes offset commits that a client has given up, and that the network delivers after its later ones.
+//! Recognizes requests that a client has given up, and that the network delivers after its later ones.
 //!
 //! A client abandons the connection together with the request, and carries on over a newer one. An older connection
 //! therefore may not lower an offset that a newer one has written. It may raise the offset, because clients and gateways
-//! can use several connections at once, unless that would undo a rewind or an aborted transaction.
+//! can use several connections at once, unless that would undo a rewind.
+//!
+//! The maps' keys are hashes, which take far less memory than names. A collision could cost a client a reconnect.
 
 use std::collections::{HashMap, HashSet};
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, RandomState};
+use std::num::NonZeroU32;
 
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
-use raftsman_types::{MonotonicTime, ProducerId};
 
 use super::offsets::{as_offset, pending_offsets};
 use super::state::footprint::offset_bytes;
-use super::{Record, Stored};
+use super::{Late, Record, Request, Stored};
 use crate::runtime::{Budget, Connection, Record as _};
 
-/// The writers of each offset since the shard was loaded. The key is a hash of the group, topic and partition, which
-/// takes far less memory than their names. A collision could cost a client a reconnect.
+/// More closed connections for one offset suggest several live writers.
+const MAX_CLOSES: u8 = 2;
+/// A client is forgotten after at least this many others have used the shard.
+const MAX_RECENT_CLIENTS: usize = 896;
+
+/// The writers of each offset since the shard was loaded.
 #[derive(Debug, Default)]
 pub(super) struct OffsetWriters(HashMap<u64, Writers>);
 
-/// The sender of an offset commit.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Sender<'a> {
-    pub connection: Connection,
-    /// Empty for a tool, and for a consumer that assigns its own partitions.
-    pub member_id: &'a str,
-    /// The producer whose transaction the commit belongs to.
-    pub producer: Option<ProducerId>,
-}
-
 #[derive(Debug, Clone, Copy)]
 struct Writers {
-    /// A hash of the last writer's member id.
-    member: u64,
+    /// A hash of the last writer's member id. `None` for a tool, or a consumer that assigns its own partitions.
+    member: Option<NonZeroU32>,
     /// When the newest connection that has written the offset was opened.
-    newest: MonotonicTime,
-    fence: Fence,
-}
-
-/// Which connections may not even raise an offset.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fence {
-    None,
-    /// Those that are older than the connection that has lowered the offset.
-    Rewind(MonotonicTime),
-    /// This producer's connections that are older than the given one. Their commits may belong to an aborted
-    /// transaction, and would take effect with the next.
-    Transaction(ProducerId, MonotonicTime),
-    /// None, because two consumers outside the group seem to share the offset. If the slower one's commits counted as
-    /// rewinds, the two would disconnect each other for ever.
-    Shared,
+    newest_ms: u64,
+    /// When the newest connection on which that member has lowered the offset was opened.
+    rewound_ms: u64,
+    closes: u8,
 }
 
 impl OffsetWriters {
-    /// Notes the sender of `records`, or returns `false` if the commit may have been overtaken and must not be written.
-    pub fn admit(&mut self, stored: &Stored, sender: Sender<'_>, records: &[Record]) -> bool {
-        let member = self.0.hasher().hash_one(sender.member_id);
+    /// Notes the connection of a commit that consists of `records`.
+    ///
+    /// # Errors
+    /// The commit may have been overtaken, and must not be written.
+    pub fn admit(&mut self, stored: &Stored, sender: Sender<'_>, records: &[Record]) -> Result<(), Late> {
+        let Sender { connection, member_id, is_transactional } = sender;
+        let opened_ms = connection.opened_at.as_millis();
+        let member = (!member_id.is_empty()).then(|| NonZeroU32::MIN | self.0.hasher().hash_one(member_id) as u32);
+        let first = Writers { member, newest_ms: opened_ms, rewound_ms: 0, closes: 0 };
         let mut updates = Vec::with_capacity(records.len());
         for record in records {
             let Some((group, topic, partition, value)) = as_offset(record) else { continue };
             let key = self.0.hasher().hash_one((group, topic, partition));
-            let opened_at = sender.connection.opened_at;
-            let first = Writers { member, newest: opened_at, fence: Fence::None };
             let known = self.0.get(&key).copied();
-            // The partition has a new owner, and the group's generation or epoch rejects the previous owner's commits.
-            let is_new_owner = !sender.member_id.is_empty() && known.is_some_and(|known| known.member != member);
-            let before = known.filter(|_| !is_new_owner).unwrap_or(first);
+            // A member has lost the partition or left, so the group's generation or epoch rejects its commits.
+            let has_new_owner = known.is_some_and(|known| known.member.is_some() && known.member != member);
+            let before = known.filter(|_| !has_new_owner).unwrap_or(first);
+            let rewound_ms = if before.member == member { before.rewound_ms } else { 0 };
             let current = stored.state().group(group).and_then(|group| group.offsets.get(topic)?.get(&partition));
-            let is_older = !is_new_owner && (sender.connection.predates_load || opened_at < before.newest);
             let pending = || stored.pending_of_key(&record.key()).filter_map(as_offset).map(|(.., value)| value);
-            if is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later)) {
-                if before.fence == Fence::Rewind(opened_at) && sender.member_id.is_empty() {
-                    self.0.insert(key, Writers { fence: Fence::Shared, ..before });
-                }
-                return false;
+            let is_older = !has_new_owner && (connection.predates_load || opened_ms < before.newest_ms);
+            let undoes_commit = is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later));
+            // The producers of a pool take turns, so `RecentClients` judges each by its own connections instead.
+            if undoes_commit || !is_transactional && opened_ms < rewound_ms {
+                self.0.insert(key, Writers { closes: before.closes.saturating_add(1), ..before });
+                return Err(Late { group_id: group.clone(), is_contested: before.closes >= MAX_CLOSES });
             }
             let is_rewind = current.is_some_and(|current| value.offset < current.offset);
-            let Some(fence) = before.fence.after(sender, is_rewind) else { return false };
-            updates.push((key, Writers { member, newest: before.newest.max(opened_at), fence }));
+            let rewound_ms = if is_rewind { opened_ms } else { rewound_ms };
+            updates.push((key, Writers { member, newest_ms: before.newest_ms.max(opened_ms), rewound_ms, ..before }));
         }
         self.0.extend(updates);
-        true
+        Ok(())
     }
 
     /// Forgets the offsets that were deleted or never took effect, in amortized constant time.
@@ -101,20 +90,55 @@ impl OffsetWriters {
     }
 }
 
-impl Fence {
-    /// The fence after the sender's commit, or `None` if this fence stops the commit.
-    fn after(self, sender: Sender<'_>, is_rewind: bool) -> Option<Fence> {
-        let opened_at = sender.connection.opened_at;
-        match (self, sender.producer) {
-            (Fence::Transaction(fenced, since), Some(producer)) if fenced == producer && opened_at < since => None,
-            (_, Some(producer)) => Some(Fence::Transaction(producer, opened_at)),
-            (Fence::Rewind(since), None) if opened_at < since => None,
-            (Fence::Shared, None) => Some(Fence::Shared),
-            (_, None) => Some(if is_rewind { Fence::Rewind(opened_at) } else { self }),
-        }
-    }
+/// The sender of an offset commit.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Sender<'a> {
+    pub connection: Connection,
+    pub member_id: &'a str,
+    pub is_transactional: bool,
 }
 
 fn undoes(commit: &OffsetCommitValue, later: &OffsetCommitValue) -> bool {
     commit.offset < later.offset || commit.offset == later.offset && commit.metadata != later.metadata
+}
+
+/// The newest connections of the clients that keep their identity after they have given up a request:
+///
+/// * A producer's late offsets may be those of an aborted transaction, and would take effect with its next one.
+/// * A static member's late JoinGroup would fence the member itself.
+/// * A member that chooses its own id would lose its partitions to a late request to join or leave.
+#[derive(Debug, Default)]
+pub(super) struct RecentClients {
+    hasher: RandomState,
+    recent: HashMap<u64, u64>,
+    earlier: HashMap<u64, u64>,
+}
+
+impl RecentClients {
+    /// Notes the request's connection, or returns `false` if its client has used a newer one.
+    pub fn admit(&mut self, connection: Connection, request: &Request) -> bool {
+        let Some(key) = self.key_of(request) else { return true };
+        let opened_ms = connection.opened_at.as_millis();
+        if self.recent.get(&key).or(self.earlier.get(&key)).is_some_and(|newest_ms| opened_ms < *newest_ms) {
+            return false;
+        }
+        if self.recent.len() == MAX_RECENT_CLIENTS {
+            self.earlier = std::mem::take(&mut self.recent);
+        }
+        self.recent.insert(key, opened_ms);
+        true
+    }
+
+    fn key_of(&self, request: &Request) -> Option<u64> {
+        let (id, epoch) = match request {
+            Request::TxnOffsetCommit(producer, _) => return Some(self.hasher.hash_one(producer.id)),
+            Request::JoinGroup(join) => (join.group_instance_id.as_ref()?, 0),
+            Request::ConsumerGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
+            Request::ShareGroupHeartbeat(heartbeat) => (&heartbeat.member_id, heartbeat.member_epoch),
+            Request::StreamsGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
+            _ => return None,
+        };
+        // Epoch 0 joins, and a negative one leaves.
+        (epoch <= 0 && !id.is_empty()).then(|| self.hasher.hash_one((request.group_id(), id)))
+    }
 }

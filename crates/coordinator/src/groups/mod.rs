@@ -42,11 +42,11 @@ use crate::CoordinatorMetrics;
 use crate::runtime::{self, Budget, Deadlines, Demand, ExpirySchedule, Input, Machine, Origin, Record as _, RequestId};
 use classic::Group;
 pub use config::{Assignor, Bounded, ConsumerGroupConfig, CoordinatorConfig, ShareGroupConfig, StreamsGroupConfig};
-use connections::OffsetWriters;
+use connections::{OffsetWriters, RecentClients};
 pub use consumer::Wait;
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
-pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
+pub use request::{Late, Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
 pub use share::NewSharePartitions;
 use share::WatchedGroups;
 pub use state::consumer::{Change, ConsumerGroup, Current};
@@ -63,6 +63,7 @@ pub struct Groups {
     classic: HashMap<Str, Group>,
     member_timers: MemberTimers,
     offset_writers: OffsetWriters,
+    recent_clients: RecentClients,
     expiry: ExpirySchedule,
     /// The latest cluster metadata, used to look up topics and per-group settings.
     image: Arc<MetadataImage>,

@@ -99,8 +99,16 @@ pub enum Reply {
     DescribeStreamsGroup(Box<streams_group_describe::DescribedGroup>),
     ListGroups(Result<Vec<ListedGroup>, ErrorCode>),
     DeleteGroup(ErrorCode),
-    /// A newer connection may have overtaken the offset commit for this group. Its connection must be closed.
-    Late(Str),
+    /// Instead of any other response. The request has had no effect, and its connection has to be closed.
+    Late(Late),
+}
+
+/// A request that a newer connection may have overtaken.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Late {
+    pub group_id: Str,
+    /// Whether commits for the same offset keep seeming late, as they do if several live clients write it.
+    pub is_contested: bool,
 }
 
 /// The topics to add to or remove from a share group's topic list when an administrator alters or deletes its offsets.

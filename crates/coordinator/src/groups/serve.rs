@@ -20,7 +20,7 @@ use super::offsets::{
 use super::share::share_group;
 use super::state::consumer::ConsumerGroup;
 use super::streams::streams_group;
-use super::{EventContext, Groups, Reply, Request, State, Stored, StreamsGroup, Subject, classic, streams};
+use super::{EventContext, Groups, Late, Reply, Request, State, Stored, StreamsGroup, Subject, classic, streams};
 use crate::runtime::Origin;
 
 impl Groups {
@@ -30,6 +30,10 @@ impl Groups {
             return;
         }
         if let Some(group_id) = request.group_id() {
+            if origin.connection.is_some_and(|connection| !self.recent_clients.admit(connection, request)) {
+                let late = Late { group_id: group_id.clone(), is_contested: false };
+                return ctx.reply(origin.request, Reply::Late(late));
+            }
             if request.reads_offsets() {
                 ctx.depend_on([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
             } else {

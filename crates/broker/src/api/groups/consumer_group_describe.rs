@@ -10,7 +10,7 @@ use raftsman_protocol::messages::consumer_group_describe::{
 use raftsman_types::ErrorCode;
 
 use super::serves_consumer_groups;
-use crate::api::group_handlers::{GroupDescription, describe_all, unexpected_reply};
+use crate::api::group_handlers::{GroupDescription, close_reason, describe_all};
 use crate::api::{BrokerState, CloseReason, Context};
 
 pub async fn handle(
@@ -29,7 +29,7 @@ impl GroupDescription for DescribedGroup {
     fn from_reply(reply: Reply) -> Result<Self, CloseReason> {
         match reply {
             Reply::DescribeConsumerGroup(described) => Ok(*described),
-            other => Err(unexpected_reply("ConsumerGroupDescribe", &other)),
+            other => Err(close_reason("ConsumerGroupDescribe", &other)),
         }
     }
 

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 
 use super::serves_consumer_groups;
-use crate::api::group_handlers::{ask_or_reject, check_heartbeat, subscriber, unexpected_reply};
+use crate::api::group_handlers::{ask_or_reject, check_heartbeat, close_reason, subscriber};
 use crate::api::{CloseReason, Context};
 
 /// Responds once the heartbeat's changes to the group are committed.
@@ -21,6 +21,6 @@ pub async fn handle(
     let request = Request::ConsumerGroupHeartbeat(request, subscriber(ctx));
     match ask_or_reject(ctx, checked, &request, version).await {
         Reply::ConsumerGroupHeartbeat(response) => Ok(*response),
-        other => Err(unexpected_reply("ConsumerGroupHeartbeat", &other)),
+        other => Err(close_reason("ConsumerGroupHeartbeat", &other)),
     }
 }

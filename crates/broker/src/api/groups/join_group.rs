@@ -4,6 +4,7 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 
 use crate::api::authorize::rejectable;
+use crate::api::group_handlers::close_reason;
 use crate::api::{CloseReason, Context};
 
 rejectable!(JoinGroupRequest, Group(group_id), |request, version, error| {
@@ -18,6 +19,6 @@ pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> R
 fn response(reply: Reply) -> Result<JoinGroupResponse, CloseReason> {
     match reply {
         Reply::JoinGroup(response) => Ok(response),
-        other => Err(CloseReason::because(format!("unexpected coordinator response to JoinGroup: {other:?}"))),
+        other => Err(close_reason("JoinGroup", &other)),
     }
 }

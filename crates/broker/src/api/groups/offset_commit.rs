@@ -10,10 +10,14 @@ use raftsman_protocol::messages::offset_commit::{
 use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::authorize::{Operation, Resource, rejectable};
+use crate::api::group_handlers::close_reason;
 use crate::api::{CloseReason, Context, console_user};
+use crate::coordinator::CommitConnection;
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
+/// The software names of Java, sarama and franz-go. See [`CommitConnection::is_retried`].
+const RETRYING_CLIENTS: [&str; 3] = ["apache-kafka-java", "sarama", "kgo"];
 
 rejectable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
     response(Request::OffsetCommit(request).rejection(version, error))
@@ -26,11 +30,13 @@ pub async fn handle(
     version: i16,
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let names_ids = version >= TOPIC_IDS_FROM;
+    let software = ctx.software.get().map_or("", |(name, _)| &**name);
+    let is_retried = RETRYING_CLIENTS.contains(&software);
+    let connection = CommitConnection { order: &ctx.commit_order, is_closed: &ctx.is_closed, is_retried };
     let store = async |known| {
         let (context, request) = (ctx.request_context(version), Request::OffsetCommit(known));
-        response(ctx.state.coordinator.ask_in_order(&ctx.commit_order, &context, &request).await)
+        response(ctx.state.coordinator.ask_in_order(connection, &context, &request).await)
     };
-    let software = ctx.software.get().map_or("", |(name, _)| &**name);
     let client_id = ctx.caller.client_id.as_deref().unwrap_or_default();
     let reset = is_reset(&request, client_id, software).then(|| request.group_id.clone());
     let reply = commit(ctx, request, names_ids, store).await?;
@@ -79,11 +85,7 @@ pub(super) async fn commit(
 pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason> {
     match reply {
         Reply::OffsetCommit(response) => Ok(response),
-        // An error would not do, because a client that is still there would repeat the commit on the same connection.
-        Reply::Late(group) => Err(CloseReason::because(format!(
-            "a newer connection may have overtaken its offset commit for the group {group:?}"
-        ))),
-        other => Err(CloseReason::because(format!("unexpected coordinator response to OffsetCommit: {other:?}"))),
+        other => Err(close_reason("OffsetCommit", &other)),
     }
 }
 

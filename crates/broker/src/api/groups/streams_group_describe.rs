@@ -8,7 +8,7 @@ use raftsman_protocol::messages::streams_group_describe::{
 use raftsman_types::ErrorCode;
 
 use super::serves_streams_groups;
-use crate::api::group_handlers::{GroupDescription, describe_all, unexpected_reply};
+use crate::api::group_handlers::{GroupDescription, close_reason, describe_all};
 use crate::api::{BrokerState, CloseReason, Context};
 
 /// The status code for "no topology description is stored". Kafka also returns it unless a plugin stores the
@@ -36,7 +36,7 @@ impl GroupDescription for DescribedGroup {
     fn from_reply(reply: Reply) -> Result<Self, CloseReason> {
         match reply {
             Reply::DescribeStreamsGroup(described) => Ok(*described),
-            other => Err(unexpected_reply("StreamsGroupDescribe", &other)),
+            other => Err(close_reason("StreamsGroupDescribe", &other)),
         }
     }
 

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 };
 
 use super::serves_streams_groups;
-use crate::api::group_handlers::{ask_or_reject, check_heartbeat, subscriber, unexpected_reply};
+use crate::api::group_handlers::{ask_or_reject, check_heartbeat, close_reason, subscriber};
 use crate::api::{CloseReason, Context};
 
 /// Responds once the heartbeat's changes to the group are committed.
@@ -26,6 +26,6 @@ pub async fn handle(
     let request = Request::StreamsGroupHeartbeat(request, subscriber(ctx));
     match ask_or_reject(ctx, checked, &request, version).await {
         Reply::StreamsGroupHeartbeat(response) => Ok(*response),
-        other => Err(unexpected_reply("StreamsGroupHeartbeat", &other)),
+        other => Err(close_reason("StreamsGroupHeartbeat", &other)),
     }
 }

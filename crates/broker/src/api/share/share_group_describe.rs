@@ -10,7 +10,7 @@ use raftsman_protocol::messages::share_group_describe::{
 use raftsman_types::ErrorCode;
 
 use super::serves_share_groups;
-use crate::api::group_handlers::{GroupDescription, describe_all, unexpected_reply};
+use crate::api::group_handlers::{GroupDescription, close_reason, describe_all};
 use crate::api::{BrokerState, CloseReason, Context};
 
 pub async fn handle(
@@ -29,7 +29,7 @@ impl GroupDescription for DescribedGroup {
     fn from_reply(reply: Reply) -> Result<Self, CloseReason> {
         match reply {
             Reply::DescribeShareGroup(described) => Ok(*described),
-            other => Err(unexpected_reply("ShareGroupDescribe", &other)),
+            other => Err(close_reason("ShareGroupDescribe", &other)),
         }
     }
 

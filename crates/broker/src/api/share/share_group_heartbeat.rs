@@ -5,7 +5,7 @@ use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 use super::serves_share_groups;
-use crate::api::group_handlers::{ask_or_reject, check_heartbeat, unexpected_reply};
+use crate::api::group_handlers::{ask_or_reject, check_heartbeat, close_reason};
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
 
@@ -24,6 +24,6 @@ pub async fn handle(
     let request = Request::ShareGroupHeartbeat(request);
     match ask_or_reject(ctx, checked, &request, version).await {
         Reply::ShareGroupHeartbeat(response) => Ok(*response),
-        other => Err(unexpected_reply("ShareGroupHeartbeat", &other)),
+        other => Err(close_reason("ShareGroupHeartbeat", &other)),
     }
 }

@@ -13,6 +13,7 @@ mod fetch_memory;
 mod fetch_sessions;
 mod find_coordinator;
 mod idempotent_producers;
+mod late_commits;
 mod links;
 mod list_offsets;
 mod long_produce;

@@ -19,9 +19,8 @@ const RECORD_BYTES: usize = 400;
 /// Every offset is charged for this much metadata, so that the usual short metadata can change at no cost.
 const MIN_METADATA_BYTES: usize = 64;
 
-/// Includes what is remembered about the offset's writers.
 pub fn offset_bytes(metadata: &str) -> usize {
-    184 + metadata.len().max(MIN_METADATA_BYTES)
+    120 + metadata.len().max(MIN_METADATA_BYTES)
 }
 
 /// The memory that a group needs for each topic with offsets.

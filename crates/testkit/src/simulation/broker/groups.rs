@@ -165,7 +165,7 @@ impl BrokerProcess {
         });
         for (connection, correlation, reply) in responded {
             if matches!(reply, Reply::Late(_)) {
-                self.disconnect(connection, "a late commit", env);
+                self.disconnect(connection, "a late request of a group", env);
             } else {
                 let response = ClientResponse::Group(Box::new(reply));
                 env.send(connection, self.me(), Frame::Response { correlation, response });
