@@ -1,10 +1,10 @@
 //! Cluster links, tiered storage and backups.
 
-use raftsman_client::OffsetAt;
-use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
+use raftsman_client::{OffsetAt, SharePosition};
+use raftsman_testkit::{Tools, WAIT_TIMEOUT, wait_until};
 
 use super::rig::{Rig, values};
-use crate::cluster::backup::restores::{directory_bucket, size, wait_for_backup};
+use crate::cluster::backup::restores::{directory_bucket, wait_for_backup};
 use crate::links::rig::{Side, at};
 use crate::links::streams::share;
 use crate::queues::rig::{options, start};
@@ -78,14 +78,21 @@ fn a_backup_drops_lost_records_and_a_restore_drops_the_progress_in_them() {
     let mut rig = Rig::start(&bucket_settings(&url));
     rig.create_replicated("jobs", &[]);
     start_reading(&rig.side);
-    let tools = rig.cluster.tools();
+    let mut log_epoch = None;
     rig.lose("jobs", |side| {
         write_and_consume(side);
         wait_for_backup(&["--from", &url], &[("jobs", 4)]);
+        log_epoch = Tools::at(&side.0).describe("jobs").unwrap().first().map(|partition| partition.leader_epoch);
     });
     rig.side.write("jobs", "c d e");
-    let topics = ["jobs", "__consumer_offsets", "__share_group_state"];
-    wait_for_backup(&["--from", &url], &topics.map(|topic| (topic, size(&tools, topic))));
+    // The leader corrects the state within seconds, so it is stored again just before the backup.
+    let position = [(at("jobs", 0), SharePosition { start: 4, finished: Vec::new(), log_epoch })];
+    rig.side.call(async |client| client.write_share_offsets("workers", position.into(), false).await).unwrap();
+    // A backup with the second marker has begun after the state was stored.
+    for markers in 1..=2 {
+        rig.side.write("markers", "a");
+        wait_for_backup(&["--from", &url], &[("jobs", 5), ("markers", markers)]);
+    }
     rig.cluster.kill_all_at_once();
 
     let (_cluster, new) = start(&options(1, &bucket_settings(&url)));
