@@ -205,6 +205,10 @@ impl Connection {
         // If there is still space for requests, `take_frames` has dispatched all buffered frames. Only then may the
         // socket be read below, because a read that finds EOF would discard any frames that are still buffered.
         let took_all_frames = self.has_space();
+        // While reading is paused, a close wakes nobody. The running requests must know of it before they go on.
+        if self.paused.is_some() && (self.is_disconnected() || self.socket.has_peer_closed()) {
+            self.dispatcher.on_client_closed();
+        }
         progress |= self.pipeline.poll(cx, self.output.space());
         while let Some(reply) = self.pipeline.pop_complete() {
             progress = true;
@@ -356,9 +360,6 @@ impl Connection {
             if let Some(until) = self.pipeline.muted_until() {
                 self.receive_buffer.on_muted(until);
             }
-            if self.is_disconnected() || self.socket.has_peer_closed() {
-                self.dispatcher.on_client_closed();
-            }
             return false;
         }
         if let Some(since) = self.paused.take() {
@@ -380,6 +381,8 @@ impl Connection {
             Poll::Ready(Ok(_)) => {
                 // The client may have half-closed the connection and still wait for responses.
                 self.end(End::Client);
+                // With TLS, the socket itself may stay open for a while.
+                self.dispatcher.on_client_closed();
                 true
             }
             Poll::Ready(Err(error)) => {

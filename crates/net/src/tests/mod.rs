@@ -43,6 +43,8 @@ struct Log {
     released: Mutex<bool>,
     /// The result of [`ConnectionDispatcher::poll_close`].
     wants_close: Mutex<bool>,
+    /// How many requests had completed when the dispatcher first learned of a client's close.
+    completed_before_close: Mutex<Option<usize>>,
     /// The results that the next calls of [`Dispatcher::admit`] return.
     admissions: Mutex<VecDeque<Result<(), Duration>>>,
 }
@@ -77,6 +79,10 @@ impl Dispatcher for TestDispatcher {
 impl ConnectionDispatcher for TestDispatcher {
     fn poll_close(&mut self, _cx: &mut Context<'_>) -> Poll<()> {
         if *self.log.wants_close.lock() { Poll::Ready(()) } else { Poll::Pending }
+    }
+
+    fn on_client_closed(&mut self) {
+        self.log.completed_before_close.lock().get_or_insert(self.log.completed.lock().len());
     }
 
     fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
