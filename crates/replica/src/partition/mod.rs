@@ -151,7 +151,7 @@ struct LeaderRole {
     /// The latest log start offset that was sent to the followers, or is queued to be sent.
     sent_log_start: Offset,
     /// Set if the log has lacked producer state during this leadership.
-    producer_wait: Option<ProducerWait>,
+    producer_wait: Option<Box<ProducerWait>>,
 }
 
 struct FollowerRole {

@@ -66,7 +66,7 @@ impl Partition {
     }
 
     /// Prepares a leadership whose log may lack producer state.
-    pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<ProducerWait> {
+    pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<Box<ProducerWait>> {
         log.lacks_producer_state().then(|| {
             // A reopened replica can become the leader before it has reported its segments.
             self.report_corrupt_segments(log);
@@ -74,7 +74,11 @@ impl Partition {
             // The next repair attempt transfers the leadership to an intact replica.
             self.core.findings.retry_now(self.at);
             let first_new_producer = ProducerId(self.core.image().next_producer_id);
-            ProducerWait { began_at: self.core.now(), began_at_wall: self.core.wall_time(), first_new_producer }
+            Box::new(ProducerWait {
+                began_at: self.core.now(),
+                began_at_wall: self.core.wall_time(),
+                first_new_producer,
+            })
         })
     }
 
@@ -87,7 +91,7 @@ impl Partition {
     /// Updates a leader's wait after a repair, whose replay can also find that another segment is corrupt.
     fn update_producer_wait(&self, state: &mut ReplicaState) {
         if let Role::Leader(leader) = &mut state.role {
-            let running = leader.producer_wait.filter(|_| state.log.lacks_producer_state());
+            let running = leader.producer_wait.take().filter(|_| state.log.lacks_producer_state());
             leader.producer_wait = running.or_else(|| self.begin_producer_wait(&state.log));
         }
     }
