@@ -28,7 +28,8 @@ pub fn librdkafka() -> Command {
 
 pub fn java(release: &str) -> Command {
     require(&[Need::Jdk]);
-    java_with_kafka_release("late_requests/clients/java", "Application", "-Xmx256m", Some(release)).unwrap()
+    java_with_kafka_release("late_requests/clients/java", "Application", "-Xmx256m", Some(release))
+        .expect("the Java client can be built")
 }
 
 /// Builds a package of `clients/go` in a directory.
@@ -39,7 +40,8 @@ pub fn go(package: &str, directory: &Path) -> Command {
     // These are the options of `compat::franz_go`, so that the tests share Go's build cache.
     build.args(["build", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false"]);
     build.envs([("CGO_ENABLED", "0"), ("GOGC", "400")]).arg("-o").arg(&program).arg(format!("./{package}"));
-    execute(build.current_dir(repository().join("tests/late_requests/clients/go"))).unwrap();
+    execute(build.current_dir(repository().join("tests/late_requests/clients/go")))
+        .expect("the Go client can be built");
     Command::new(program)
 }
 
@@ -61,8 +63,13 @@ pub struct ClientProcess {
 
 impl ClientProcess {
     pub fn spawn(mut program: Command, bootstrap_servers: &str) -> ClientProcess {
-        let mut child = program.arg(bootstrap_servers).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let output = BufReader::new(child.stdout.take().unwrap());
+        let mut child = program
+            .arg(bootstrap_servers)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("the client starts");
+        let output = BufReader::new(child.stdout.take().expect("its output is piped"));
         let (sender, results) = channel();
         std::thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
         ClientProcess { child, results, pending: VecDeque::new() }
@@ -77,7 +84,7 @@ impl ClientProcess {
     /// Sends commands without waiting for their results.
     pub fn start(&mut self, commands: &[&str]) {
         for command in commands {
-            writeln!(self.child.stdin.as_mut().unwrap(), "{command}").unwrap();
+            writeln!(self.child.stdin.as_mut().expect("its input is piped"), "{command}").expect("the client reads");
             self.pending.push_back((*command).to_owned());
         }
     }

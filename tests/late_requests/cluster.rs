@@ -36,7 +36,10 @@ impl ProxiedCluster {
         for node in &mut cluster.nodes {
             let proxied = node.free_address();
             let proxy = Proxy::start(proxied);
-            node.set("listeners", &format!("{},PROXIED://{proxied}", node.setting("listeners").unwrap()));
+            node.set(
+                "listeners",
+                &format!("{},PROXIED://{proxied}", node.setting("listeners").expect("a node has listeners")),
+            );
             node.set(
                 "advertised.listeners",
                 &format!("PLAINTEXT://{},PROXIED://{}", node.client_address, proxy.address),

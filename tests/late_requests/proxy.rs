@@ -21,8 +21,11 @@ pub struct Proxy {
 impl Proxy {
     /// Listens on the broker's host, and opens one connection to the broker for each that it accepts.
     pub fn start(broker: SocketAddr) -> Proxy {
-        let listener = TcpListener::bind((broker.ip(), 0)).unwrap();
-        let proxy = Proxy { address: listener.local_addr().unwrap(), interception: Interception::default() };
+        let listener = TcpListener::bind((broker.ip(), 0)).expect("a port is free");
+        let proxy = Proxy {
+            address: listener.local_addr().expect("the listener is bound"),
+            interception: Interception::default(),
+        };
         let interception = proxy.interception.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -37,7 +40,7 @@ impl Proxy {
     /// Holds the next request of an API, which `cause` makes a client send.
     pub fn hold(&self, api: ApiKey, cause: impl FnOnce()) -> HeldRequest {
         let (sender, held) = channel();
-        *self.interception.lock().unwrap() = Some((api, sender));
+        *self.interception.lock().expect("no thread has panicked") = Some((api, sender));
         cause();
         held.recv_timeout(WAIT_TIMEOUT).unwrap_or_else(|_| panic!("{}", timed_out(&format!("{api:?}"), WAIT_TIMEOUT)))
     }
@@ -58,7 +61,7 @@ impl HeldRequest {
 
     /// Forwards the request and those behind it.
     pub fn resume(mut self) {
-        self.connection.broker.write_all(&self.frame).unwrap();
+        self.connection.broker.write_all(&self.frame).expect("the broker reads");
         thread::spawn(|| self.connection.forward_requests());
     }
 
@@ -68,7 +71,7 @@ impl HeldRequest {
         responses.try_iter().for_each(drop);
         let is_open = responses.try_recv() != Err(TryRecvError::Disconnected);
         assert!(is_open, "the broker closed the connection before the late request, so the scenario tests nothing");
-        self.connection.broker.write_all(&self.frame).unwrap();
+        self.connection.broker.write_all(&self.frame).expect("the broker reads");
         // The size, API key and API version come first.
         let correlation_id = i32_at(&self.frame, 8);
         loop {
@@ -106,7 +109,8 @@ impl Connection {
     fn forward_requests(mut self) {
         while let Ok(frame) = read_frame(&mut self.client) {
             let api = ApiKey::from_code(i16::from_be_bytes([frame[4], frame[5]]));
-            let interception = self.interception.lock().unwrap().take_if(|(wanted, _)| Some(*wanted) == api);
+            let interception =
+                self.interception.lock().expect("no thread has panicked").take_if(|(wanted, _)| Some(*wanted) == api);
             if let Some((_, held)) = interception {
                 // Sending fails only if the test has failed.
                 let _ = held.send(HeldRequest { frame, connection: self });
@@ -145,5 +149,5 @@ fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
 }
 
 fn i32_at(frame: &[u8], position: usize) -> i32 {
-    i32::from_be_bytes(frame[position..position + 4].try_into().unwrap())
+    i32::from_be_bytes(frame[position..position + 4].try_into().expect("the slice has four bytes"))
 }
