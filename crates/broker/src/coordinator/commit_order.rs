@@ -19,18 +19,10 @@ const CLOSE_WAIT: Duration = Duration::from_secs(3);
 
 /// The state that a connection's offset commits share.
 #[derive(Default)]
-pub struct CommitOrder(Mutex<Liveness>);
+pub struct CommitOrder(Mutex<ConfirmedAt>);
 
-/// What the broker knows about a connection from waiting for its close.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) enum Liveness {
-    #[default]
-    Unknown,
-    /// The connection counts as if it had been opened at this time.
-    ConfirmedAt(MonotonicTime),
-    /// It has outlasted two waits, and so competes with another live writer. It is no longer suspected.
-    Trusted,
-}
+/// When the connection last outlasted a wait for its close. It counts as if it had been opened then.
+type ConfirmedAt = Option<MonotonicTime>;
 
 /// The connection of an offset commit.
 #[derive(Clone, Copy)]
@@ -43,40 +35,23 @@ pub struct CommitConnection<'a> {
 
 impl<'a> CommitConnection<'a> {
     /// Waits for the commits that were polled earlier.
-    pub(super) async fn take_turn(self) -> MutexGuard<'a, Liveness> {
+    pub(super) async fn take_turn(self) -> MutexGuard<'a, ConfirmedAt> {
         // A task that has used up its budget would otherwise yield without joining the mutex's queue.
         tokio::task::unconstrained(self.order.0.lock()).await
     }
 
     /// Whether a commit that seemed late is from a live client after all.
-    pub(super) async fn confirm(self, liveness: &mut Liveness, request: &Request, late: &Late) -> bool {
+    pub(super) async fn confirm(self, confirmed_at: &mut ConfirmedAt, request: &Request, late: &Late) -> bool {
         let is_closed = || self.is_closed.load(Ordering::Relaxed);
-        if !is_from_outside(request) || self.is_retried && !late.is_contested || is_closed() {
+        let is_from_outside = matches!(request, Request::OffsetCommit(commit) if commit.member_id.is_empty());
+        if !is_from_outside || self.is_retried && !late.is_contested || is_closed() {
             return false;
         }
-        tokio::time::sleep(CLOSE_WAIT).await;
-        if is_closed() {
-            return false;
+        // Consumers that keep overwriting each other's offset wait only once.
+        if !(late.is_contested && confirmed_at.is_some()) {
+            tokio::time::sleep(CLOSE_WAIT).await;
         }
-        *liveness = match liveness {
-            Liveness::Unknown => Liveness::ConfirmedAt(CLOCK.monotonic()),
-            Liveness::ConfirmedAt(_) | Liveness::Trusted => Liveness::Trusted,
-        };
-        true
+        *confirmed_at = Some(CLOCK.monotonic());
+        !is_closed()
     }
-}
-
-impl Liveness {
-    /// The age by which the coordinator judges a connection that was opened at `connected_at`.
-    pub(super) fn connected_at(self, request: &Request, connected_at: Option<MonotonicTime>) -> Option<MonotonicTime> {
-        match self {
-            Liveness::ConfirmedAt(confirmed_at) => Some(confirmed_at),
-            Liveness::Trusted if is_from_outside(request) => None,
-            Liveness::Unknown | Liveness::Trusted => connected_at,
-        }
-    }
-}
-
-fn is_from_outside(request: &Request) -> bool {
-    matches!(request, Request::OffsetCommit(commit) if commit.member_id.is_empty())
 }

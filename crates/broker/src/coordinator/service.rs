@@ -120,7 +120,7 @@ impl CoordinatorService {
         let response = loop {
             self.wait_until_loaded(request).await;
             self.prove_leadership(request).await;
-            let connected_at = turn.connected_at(request, request_context.connected_at);
+            let connected_at = turn.or(request_context.connected_at);
             let response = self.put(&RequestContext { connected_at, ..request_context.clone() }, request, None);
             match &response {
                 Ok(Ok(Reply::Late(late))) if connection.confirm(&mut turn, request, late).await => {}

@@ -14,11 +14,13 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 
 use super::offsets::{as_offset, pending_offsets};
 use super::state::footprint::offset_bytes;
-use super::{Late, Record, Request, Stored};
+use super::{EventContext, Late, Record, Request, Stored};
 use crate::runtime::{Budget, Connection, Record as _};
 
 /// More closed connections for one offset suggest several live writers.
 const MAX_CLOSES: u8 = 2;
+/// Closed connections are counted from zero again once an offset's newest connection is this old.
+const CONTEST_MS: u64 = 600_000;
 /// A client is forgotten after at least this many others have used the shard.
 const MAX_RECENT_CLIENTS: usize = 896;
 
@@ -42,7 +44,8 @@ impl OffsetWriters {
     ///
     /// # Errors
     /// The commit may have been overtaken, and must not be written.
-    pub fn admit(&mut self, stored: &Stored, sender: Sender<'_>, records: &[Record]) -> Result<(), Late> {
+    pub fn admit(&mut self, ctx: &EventContext<'_>, sender: Sender<'_>, records: &[Record]) -> Result<(), Late> {
+        let stored = ctx.stored;
         let Sender { connection, member_id, is_transactional } = sender;
         let opened_ms = connection.opened_at.as_millis();
         let member = (!member_id.is_empty()).then(|| NonZeroU32::MIN | self.0.hasher().hash_one(member_id) as u32);
@@ -54,16 +57,21 @@ impl OffsetWriters {
             let known = self.0.get(&key).copied();
             // A member has lost the partition or left, so the group's generation or epoch rejects its commits.
             let has_new_owner = known.is_some_and(|known| known.member.is_some() && known.member != member);
-            let before = known.filter(|_| !has_new_owner).unwrap_or(first);
+            // Without a member id, the commit may be from that member's own producer, so the member's connection still counts.
+            let before = known.filter(|_| !has_new_owner || member.is_none()).unwrap_or(first);
             let rewound_ms = if before.member == member { before.rewound_ms } else { 0 };
             let current = stored.state().group(group).and_then(|group| group.offsets.get(topic)?.get(&partition));
             let pending = || stored.pending_of_key(&record.key()).filter_map(as_offset).map(|(.., value)| value);
-            let is_older = !has_new_owner && (connection.predates_load || opened_ms < before.newest_ms);
-            let undoes_commit = is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later));
             // The producers of a pool take turns, so `RecentClients` judges each by its own connections instead.
-            if undoes_commit || !is_transactional && opened_ms < rewound_ms {
-                self.0.insert(key, Writers { closes: before.closes.saturating_add(1), ..before });
-                return Err(Late { group_id: group.clone(), is_contested: before.closes >= MAX_CLOSES });
+            let is_before = |other_ms| !is_transactional && opened_ms < other_ms;
+            let is_older = !has_new_owner && (connection.predates_load || is_before(before.newest_ms));
+            if is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later))
+                || is_before(rewound_ms)
+            {
+                let closes =
+                    if ctx.now.monotonic.as_millis() < before.newest_ms + CONTEST_MS { before.closes } else { 0 };
+                self.0.insert(key, Writers { closes: closes.saturating_add(1), ..before });
+                return Err(Late { group_id: group.clone(), is_contested: closes >= MAX_CLOSES });
             }
             let is_rewind = current.is_some_and(|current| value.offset < current.offset);
             let rewound_ms = if is_rewind { opened_ms } else { rewound_ms };
@@ -106,7 +114,7 @@ fn undoes(commit: &OffsetCommitValue, later: &OffsetCommitValue) -> bool {
 ///
 /// * A producer's late offsets may be those of an aborted transaction, and would take effect with its next one.
 /// * A static member's late JoinGroup would fence the member itself.
-/// * A member that chooses its own id would lose its partitions to a late request to join or leave.
+/// * Any other member would lose its partitions to a late request to join or leave.
 #[derive(Debug, Default)]
 pub(super) struct RecentClients {
     hasher: RandomState,
@@ -132,7 +140,7 @@ impl RecentClients {
     fn key_of(&self, request: &Request) -> Option<u64> {
         let (id, epoch) = match request {
             Request::TxnOffsetCommit(producer, _) => return Some(self.hasher.hash_one(producer.id)),
-            Request::JoinGroup(join) => (join.group_instance_id.as_ref()?, 0),
+            Request::JoinGroup(join) => (join.group_instance_id.as_ref().unwrap_or(&join.member_id), 0),
             Request::ConsumerGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
             Request::ShareGroupHeartbeat(heartbeat) => (&heartbeat.member_id, heartbeat.member_epoch),
             Request::StreamsGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
