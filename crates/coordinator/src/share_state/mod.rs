@@ -7,7 +7,7 @@
 //! is bumped when an administrator resets the start offset.
 //!
 //! A partition's log can lose records that a state refers to. Each write therefore has an [`EpochHistory`], which
-//! whoever uses the state in a later leader epoch compares with the log.
+//! a reader of the state in a later leader epoch compares with the log.
 //!
 //! Records have Kafka's format. A small state is always written as a ShareSnapshot record. A large state also gets
 //! ShareUpdate records between its snapshots. Each update has all changes since the snapshot, because compaction keeps
