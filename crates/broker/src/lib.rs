@@ -10,6 +10,7 @@ mod audit;
 mod broker;
 pub mod budgets;
 pub mod cluster;
+mod conditions;
 pub mod config;
 pub mod coordinator;
 pub mod deletion;

@@ -8,6 +8,7 @@ use raftsman_broker::api::controllers::{ControllerApis, ControllerNode};
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::{ListenerConfig, NetworkConfig};
 use raftsman_broker::{BoundListener, BrokerConfig};
+use raftsman_conditions::NodeConditions;
 use raftsman_config::{ConfigError, ServerConfig};
 use raftsman_controller::{KafkaClients, SecondaryListener};
 use raftsman_net::{NetworkThreads, ProvisionalAuth};
@@ -35,6 +36,7 @@ const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) fn start(
     config: &ServerConfig,
     security: &NodeSecurity,
+    conditions: &NodeConditions,
     cluster_id: Option<&str>,
     name: &str,
     address: SocketAddr,
@@ -75,6 +77,7 @@ pub(crate) fn start(
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
+        conditions: conditions.clone(),
         ..BrokerConfig::new(security.authorizer.clone())
     };
     let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));

@@ -4,6 +4,7 @@ use std::thread::JoinHandle;
 
 use raftsman_broker::config::MemoryBudgets;
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
+use raftsman_conditions::NodeConditions;
 use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
@@ -72,14 +73,15 @@ impl Server {
         let mut directories = prepare_directories(&config)?;
         remember_binding(&config);
         crate::heap::start_trimming();
-        let controller = start_controller(&config, &security, &directories, &mut sockets)?;
+        let conditions = NodeConditions::default();
+        let controller = start_controller(&config, &security, &directories, &conditions, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
                 let zero_copy = directories.zero_copy.clone();
                 let has_joined = directories.earlier_life().is_some();
                 let broker = broker_config(&config, &security, directories.cluster_id())?;
-                let broker = BrokerConfig { remote, zero_copy, has_joined, ..broker };
+                let broker = BrokerConfig { remote, zero_copy, has_joined, conditions: conditions.clone(), ..broker };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
                 Some(Broker::start(broker, locked, sockets)?)
@@ -105,6 +107,7 @@ impl Server {
             config,
             security,
             advertised,
+            conditions,
             status: status_sender,
             last_backup_ms: Arc::default(),
         };
@@ -150,6 +153,7 @@ fn start_controller(
     config: &ServerConfig,
     security: &NodeSecurity,
     directories: &Directories,
+    conditions: &NodeConditions,
     sockets: &mut Vec<BoundListener>,
 ) -> Result<Option<ControllerHandle>, StartError> {
     let Some(endpoint) = &config.listeners.controller else { return Ok(None) };
@@ -164,6 +168,7 @@ fn start_controller(
     let clients = kafka_clients::start(
         config,
         security,
+        conditions,
         directories.cluster_id(),
         &endpoint.name,
         listener.local_addr()?,

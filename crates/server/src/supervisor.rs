@@ -4,6 +4,7 @@ use std::thread::JoinHandle;
 use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
+use raftsman_conditions::NodeConditions;
 use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
 use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
@@ -29,6 +30,7 @@ pub(crate) struct Supervisor {
     pub security: NodeSecurity,
     /// Checked once the node is ready.
     pub advertised: Vec<AdvertisedAddress>,
+    pub conditions: NodeConditions,
     pub status: watch::Sender<Status>,
     pub last_backup_ms: Arc<AtomicI64>,
 }
@@ -62,6 +64,8 @@ impl Supervisor {
     fn measured(&self) -> Measured {
         let of_controller = self.controller.as_ref().and_then(ControllerHandle::secured_listener_metrics);
         Measured {
+            node_id: self.config.node_id,
+            conditions: self.conditions.clone(),
             started: SystemTime::now(),
             last_backup_ms: self.last_backup_ms.clone(),
             broker: self.broker.as_ref().map(|broker| broker.state().clone()),

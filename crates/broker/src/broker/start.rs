@@ -111,6 +111,7 @@ pub(super) fn start(
         requests: RequestMetrics::default(),
     });
     let threads = Arc::new(NetworkThreads::start(config.network.clone(), Arc::new(Registry::new(state.clone())))?);
+    crate::conditions::watch(&state);
     let (wants_shutdown, shutdown_requests) = watch::channel(false);
     let (set_ready, ready) = watch::channel(false);
     let (addresses, acceptors) = {

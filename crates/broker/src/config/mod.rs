@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_conditions::NodeConditions;
 use raftsman_metadata::{Authorizer, Durability};
 use raftsman_sasl::TokenKey;
 use raftsman_types::BrokerId;
@@ -136,6 +137,8 @@ pub struct BrokerConfig {
     pub zero_copy: Arc<raftsman_log::fs::ZeroCopy>,
     /// The budgets for client state, which the replicas and the coordinators share.
     pub budgets: Arc<crate::budgets::ClientBudgets>,
+    /// What is wrong with this node. All its components report here.
+    pub conditions: NodeConditions,
     pub limits: raftsman_metadata::NodeLimits,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
@@ -216,6 +219,7 @@ impl BrokerConfig {
             memory: MemoryBudgets::within(None),
             zero_copy: Arc::default(),
             budgets: Arc::default(),
+            conditions: NodeConditions::default(),
             limits: raftsman_metadata::NodeLimits::default(),
             token_key: None,
             raw: BTreeMap::new(),

@@ -31,6 +31,7 @@ use std::time::{Duration, SystemTime};
 use axum::body::Body;
 use futures::{StreamExt, stream};
 use raftsman_broker::api::BrokerState;
+use raftsman_conditions::NodeConditions;
 use raftsman_controller::ControllerMetrics;
 use raftsman_net::panics::{contain, contained};
 use raftsman_net::{NetworkMetrics, ServerTls};
@@ -49,6 +50,8 @@ const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The parts of a node that are measured.
 #[derive(Clone)]
 pub struct Measured {
+    pub node_id: i32,
+    pub conditions: NodeConditions,
     pub started: SystemTime,
     /// When the last backup was taken, in ms since 1970; 0 if this node does not take them.
     pub last_backup_ms: Arc<AtomicI64>,
@@ -143,6 +146,8 @@ mod tests {
     #[tokio::test]
     async fn a_node_without_broker_and_controller_reports_itself() {
         let node = Measured {
+            node_id: 1,
+            conditions: NodeConditions::default(),
             started: SystemTime::now(),
             last_backup_ms: Arc::default(),
             broker: None,

@@ -234,6 +234,8 @@ async fn wrong_passwords_get_no_cookie_and_soon_no_check() {
 fn node(authorizer: Authorizer, token: Option<&str>) -> NodeHandles {
     let (_, status) = watch::channel(Status { is_ready: true, ..Status::default() });
     let measured = Measured {
+        node_id: 1,
+        conditions: Default::default(),
         started: SystemTime::now(),
         last_backup_ms: Default::default(),
         broker: None,

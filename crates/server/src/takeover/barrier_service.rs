@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use parking_lot::{Mutex, MutexGuard};
+use raftsman_conditions::NodeConditions;
 use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_metadata::MetadataImage;
@@ -72,7 +73,15 @@ impl BarrierService {
         let address = socket.local_addr().map_err(TakeoverError::of)?;
         let acceptor = Acceptor::new(name.into(), socket).map_err(TakeoverError::of)?;
         let image = self.image.clone();
-        let clients = kafka_clients::start(config, security, image.cluster_id.as_deref(), name, address, Vec::new());
+        let clients = kafka_clients::start(
+            config,
+            security,
+            &NodeConditions::default(),
+            image.cluster_id.as_deref(),
+            name,
+            address,
+            Vec::new(),
+        );
         let clients = clients.map_err(TakeoverError::of)?;
         (clients.publish)(MetadataImage::clone(&image), false);
         let server =

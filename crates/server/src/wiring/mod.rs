@@ -103,6 +103,7 @@ pub(crate) fn broker_config(
         memory: budgets(settings, memory_limit())?,
         zero_copy: Arc::default(),
         budgets: Default::default(),
+        conditions: Default::default(),
         limits: node_limits(settings, memory_limit()),
         token_key: token_key(settings),
         raw: settings.given(),

@@ -1,0 +1,141 @@
+//! What the outside view of `raftsman health` shows: reachability, the quorum and the ISRs.
+
+use super::{CHECK_FAILED, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, LINK_ERROR, LINKS_UNKNOWN, NOT_CHECKED};
+use crate::Line::{Each, Joined, Labelled, Summary};
+
+kinds! {
+    DIFFERENT_CLUSTER = Problem "different-cluster" "An address leads to another cluster" {
+        line: Labelled("Different cluster ID"),
+        remedy: "Clients may write to the other cluster. Decide which cluster to keep before you change anything",
+        page: "quorum-changes#two-clusters",
+        causes: &[&BROKER_DOWN, &VOTER_MISSING, &UNRESPONSIVE],
+        category: "addresses",
+    }
+    WRONG_ADDRESS = Problem "wrong-address" "An address does not lead to its node" {
+        line: Labelled("Wrong advertised.listeners"),
+        remedy: "Give each broker its own address in `advertised.listeners`",
+        page: "troubleshooting#clients-connect-then-time-out",
+        causes: &[&BROKEN_LINK, &UNRESPONSIVE],
+        category: "addresses",
+    }
+    QUORUM_LOST = Critical "quorum-lost" "The quorum is not responding" {
+        line: Summary("Quorum: unknown"),
+        remedy: "Start the missing controllers with their original disks, or repair their network. If a disk is gone, \
+                 check the majority before you replace it",
+        page: "recovery#the-quorum-is-lost",
+        causes: &[&STALE_METADATA, &NO_CONTROLLER],
+        category: "quorum",
+        alerts: &["RaftsmanNoController"],
+    }
+    STALE_METADATA = Critical "stale" "The state of the cluster is unknown" {
+        line: Labelled("Stale metadata"),
+        remedy: "Ask another broker with `-b`. If it reports the same, restore the quorum",
+        page: "recovery#the-quorum-is-lost",
+        causes: &[&NO_CONTROLLER],
+    }
+    NO_CONTROLLER = Critical "controller" "There is no active controller" {
+        line: Summary("Controller: none"),
+        remedy: "Start the controllers with their original disks",
+        page: "recovery#the-quorum-is-lost",
+        causes: &[&BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN, &LINK_ERROR],
+    }
+    BROKER_DOWN = Problem "fenced" "A broker is down" {
+        line: Summary("State: fenced"),
+        remedy: "Start the broker with its original disks. If they are gone, replace its host, but only while a \
+                 controller is active. If it is running, check its connection to the controllers",
+        page: "recovery#a-host-is-lost",
+        causes: &[&VOTER_MISSING, &OFFLINE, &UNDER_MIN_ISR, &DEMOTED, &BROKEN_LINK, &UNRESPONSIVE],
+        alerts: &["RaftsmanNodeDown", "RaftsmanNodeMissing", "RaftsmanNotReady"],
+    }
+    UNREACHABLE = Problem "unreachable" "Clients on this host cannot reach a broker" {
+        line: Each("Unreachable broker"),
+        remedy: "Check that the broker runs. Then check the firewall, DNS and its `advertised.listeners`",
+        page: "troubleshooting#clients-connect-then-time-out",
+        causes: &[&VOTER_MISSING, &BROKEN_LINK, &UNRESPONSIVE, &NOT_CHECKED],
+    }
+    UNRESPONSIVE = Problem "unresponsive" "A broker serves no requests" {
+        line: Labelled("Unresponsive"),
+        remedy: "Wait if the broker is starting, or read its log",
+        page: "troubleshooting#a-node-does-not-start-or-join",
+        causes: &[&UNSERVED, &CHECK_FAILED, &CORRUPTION_UNKNOWN],
+        category: "addresses",
+    }
+    BROKEN_LINK = Problem "network" "Brokers cannot reach each other" {
+        line: Labelled("Broken link"),
+        remedy: "Check the firewall, routes and DNS for the inter-broker address that each broker advertises",
+        page: "slow-nodes#broken-links",
+        causes: &[&DEMOTED, &UNDER_MIN_ISR],
+        alerts: &["RaftsmanBrokerLinkBroken"],
+    }
+    DEMOTED = Problem "demoted" "A broker is demoted" {
+        line: Labelled("Demoted"),
+        remedy: "Repair the disk, CPU or network that the finding names. The demotion then ends automatically",
+        page: "slow-nodes#a-broker-is-demoted",
+        causes: &[&UNDER_MIN_ISR],
+    }
+    VOTER_MISSING = Problem "voter-missing" "The quorum lacks a voter" {
+        line: Summary("Quorum: … Missing"),
+        remedy: "Start the missing controllers with their original disks. If a disk is gone, check the majority before \
+                 you replace it",
+        page: "recovery#the-quorum-is-lost",
+        causes: &[&CHECK_FAILED],
+        category: "quorum",
+    }
+    OFFLINE = Critical "offline" "Partitions are offline" {
+        line: Joined("Without leader"),
+        remedy: "Start the replicas' brokers with their original disks. An unclean election can lose records",
+        page: "troubleshooting#a-partition-is-offline",
+        causes: &[&UNDER_REPLICATED],
+        alerts: &["RaftsmanPartitionsOffline"],
+    }
+    UNSERVED = Critical "unserved" "Some leaders are not serving" {
+        line: Each("Not served"),
+        remedy: "Repeat the check, then read the leader's log",
+        page: "troubleshooting#before-you-start",
+    }
+    UNDER_MIN_ISR = Critical "min-isr" "Partitions are rejecting writes with acks=all" {
+        line: Joined("Below min.insync.replicas"),
+        remedy: "Bring the missing replicas back",
+        page: "troubleshooting#partitions-are-under-replicated",
+        causes: &[&UNDER_REPLICATED],
+        alerts: &["RaftsmanTooFewInSync"],
+    }
+    UNDER_REPLICATED = Problem "under-replicated" "Partitions are under-replicated" {
+        line: Joined("Under-replicated"),
+        remedy: "Wait if a broker has just returned, or if replicas are being moved. If the number does not fall, find \
+                 the cause",
+        page: "troubleshooting#partitions-are-under-replicated",
+        alerts: &["RaftsmanUnderReplicated"],
+    }
+    MAINTENANCE = Warning "maintenance" "A node is in maintenance" {
+        line: Labelled("Maintenance"),
+        remedy: "Run `raftsman maintenance stop NODE` when you are done",
+        page: "operations#maintenance",
+        category: "maintenance",
+        alerts: &["RaftsmanMaintenanceForgotten"],
+    }
+    SINGLE_REPLICA = Warning "single-replica" "Topics depend on a single broker" {
+        remedy: "Add replicas with the printed command, and set `default.replication.factor=3` on all nodes",
+        page: "production#checklist",
+    }
+    LOW_MIN_ISR = Warning "low-min-isr" "Internal topics accept writes with one copy" {
+        remedy: "Raise their `min.insync.replicas` with the printed command",
+        page: "production#checklist",
+    }
+    SHARED_RACK = Warning "shared-rack" "Replicas share a rack" {
+        remedy: "Separate them with `raftsman balance --execute`",
+        page: "balancing",
+    }
+    METADATA_LEVEL = Warning "metadata-level" "An upgrade is not finalized" {
+        remedy: "Once all nodes are upgraded and you need no rollback, run the printed command",
+        page: "upgrading#rolling-upgrade",
+    }
+    OPEN_LISTENER = Warning "open-listener" "Some listeners require no authentication" {
+        remedy: "Secure these listeners, or let only the nodes reach them",
+        page: "security#ports-to-protect",
+    }
+    GROUPS_CLAIM = Warning "groups-claim" "A group's DENY may have no effect" {
+        remedy: "Set `sasl.oauthbearer.groups.claim.name` on all nodes",
+        page: "security/identity-provider",
+    }
+}
