@@ -10,6 +10,7 @@
 //!
 //! Reading order: `rules` (pure), `running`, `leader`, `fetcher`, `source`, `coordinator`, `service`.
 
+mod conditions;
 mod coordinator;
 mod credentials;
 mod deleted_records;

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::FAILOVER_OFFSETS;
 use raftsman_metadata::{LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkSync, MirrorUpdate};
@@ -20,6 +22,8 @@ use crate::source::Source;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// How long a failover waits for the group coordinators.
 const MAX_FAILOVER_WAIT: Duration = Duration::from_secs(5);
+/// How long it is a warning that a failover has not lowered the group offsets.
+const FAILOVER_WARNING_TIME: Duration = Duration::from_secs(900);
 
 /// Adds the source's topics to a `rewind` request, with their offsets and their history.
 pub(crate) async fn prepare(host: &LinkHost, request: &mut AlterLinkRequest) -> Result<Vec<LinkNote>, LinkError> {
@@ -87,13 +91,22 @@ pub(crate) async fn cap_offsets(link: &RunningLink, image: &MetadataImage, updat
     if topics.is_empty() {
         return;
     }
+    let subject = format!("{} {}", link.name, topics[0].topic_id);
+    let mut groups = Vec::new();
     let why = match tokio::time::timeout(MAX_FAILOVER_WAIT, rewind_group_offsets(&link.host, image, topics)).await {
-        Ok(Ok(waiting)) if waiting.is_empty() => return,
-        Ok(Ok(waiting)) => format!("the group {} has members", waiting[0].subject),
+        Ok(Ok(waiting)) if waiting.is_empty() => return link.host.conditions.clear(&FAILOVER_OFFSETS, &subject),
+        Ok(Ok(waiting)) => {
+            groups.push((*waiting[0].subject).into());
+            format!("the group {} has members", waiting[0].subject)
+        }
         Ok(Err(error)) => error.to_string(),
         Err(_) => "a group coordinator did not respond".to_owned(),
     };
     tracing::warn!(link = %link.name, "the failover may leave group offsets beyond the end of a log, so check them with `raftsman groups describe`: {why}");
+    let message =
+        format!("the failover of link {} may have left group offsets beyond the end of a log: {why}", link.name);
+    let condition = Condition { groups, ..Condition::new(&FAILOVER_OFFSETS, message) };
+    link.host.conditions.raise_for(FAILOVER_WARNING_TIME, &subject, condition);
 }
 
 /// Asks all group coordinators to lower the offsets. Returns a note for each group whose members prevent that.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_conditions::NodeConditions;
 use raftsman_metadata::{Link, MetadataImage};
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::Str;
@@ -52,6 +53,7 @@ pub struct LinkHost {
     pub images: watch::Receiver<Arc<MetadataImage>>,
     pub replicas: ReplicaManager,
     pub cluster: Box<dyn LocalCluster>,
+    pub conditions: NodeConditions,
 }
 
 impl LinkHost {

@@ -4,6 +4,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_client::OffsetAt;
 use raftsman_client::link_status::is_checked_within;
+use raftsman_conditions::Condition;
 use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, SourceProperties, features};
 use raftsman_net::runtime::{BoxFuture, boxed};
 use raftsman_protocol::Str;
@@ -11,6 +12,7 @@ use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkS
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
 use tokio::task::JoinSet;
 
+use crate::conditions::warnings;
 use crate::error::{LinkError, SettingsError, SourceError};
 use crate::rules::note;
 use crate::rules::positions::{allows_start_position, first_unexpired};
@@ -86,6 +88,11 @@ impl LinkService {
         let mut links = self.describe_led(None);
         links.iter_mut().filter(|link| link.coordinator != self.host.node_id.0).for_each(|link| link.coordinator = -1);
         links
+    }
+
+    /// The warnings about links. Their problems are a part of their descriptions. Blocks while a replica writes.
+    pub fn conditions(&self) -> Vec<Condition> {
+        self.local().iter().flat_map(|link| warnings(link, self.host.sync_interval)).collect()
     }
 
     fn describe_led(&self, name: Option<&str>) -> Vec<DescribedLink> {

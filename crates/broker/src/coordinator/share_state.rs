@@ -141,10 +141,8 @@ impl ShareStateService {
         all
     }
 
-    /// Waits for the states that are being loaded. Returns false if some are still loading after `max_wait`.
-    pub(crate) async fn wait_until_loaded(&self, max_wait: Duration) -> bool {
-        let _ = tokio::time::timeout(max_wait, self.runtime.wait_for_all_shards()).await;
-        !self.runtime.drivers().iter().any(|driver| driver.is_loading())
+    pub(crate) fn is_loading(&self) -> bool {
+        self.runtime.drivers().iter().any(|driver| driver.is_loading())
     }
 
     /// The lock for creating `__share_group_state`. It holds the time at which a failed creation was last logged.

@@ -29,6 +29,8 @@ const CENSUS_READ_BYTES: usize = 256 * 1024;
 const MAX_CENSUS_ENTRIES: usize = 50_000;
 const MAX_CENSUS_ENTRIES_PER_BROKER: usize = 500_000;
 const MAX_DECODED_RECORDS: usize = 20_000;
+/// A search looks at retrying records again after this time, because a setting or a new leader can shorten a backoff.
+const MAX_ASSUMED_BACKOFF: Duration = Duration::from_secs(30);
 
 /// The records that a share group has not finished in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,9 +47,14 @@ pub struct Backlog {
     pub log_start: Offset,
     pub first_unfinished: Offset,
     pub pending_dead_letters: i64,
-    /// How long the oldest due record has been due. Zero if no record is due, and `None` if that is unknown.
+    /// How long the oldest due record has been due. Zero if no record is due, and `None` if that is unknown. A record
+    /// is not due during its retry backoff.
     pub oldest_due_age: Option<Duration>,
     pub oldest_due_offset: Option<Offset>,
+    /// Like `oldest_due_age`, but including the records in their backoff.
+    pub oldest_age: Option<Duration>,
+    /// Since when records have been due while the group has had no share session on this broker.
+    pub unattended_since: Option<Instant>,
 }
 
 impl Backlog {
@@ -62,9 +69,15 @@ impl Backlog {
 pub(super) struct Measurement {
     pub backlog: Backlog,
     taken: Instant,
-    search: OldestDueSearch,
+    searches: Searches,
     basis: SearchBasis,
     census: Census,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Searches {
+    with_retrying: OldestDueSearch,
+    without_retrying: OldestDueSearch,
 }
 
 /// A search starts from the beginning if any of this changes.
@@ -129,20 +142,18 @@ impl ShareService {
             shared.tokio.spawn(boxed(self.clone().catch_up(key.clone(), settings)));
         }
         let end = offset_at(shared, *at, leader_epoch, LATEST).await?;
-        let mut excluded = Vec::from_iter(report.finished.iter().map(|range| range.start_offset..range.end_offset));
+        let excluded = Vec::from_iter(report.finished.iter().map(|range| range.start_offset..range.end_offset));
         let unfinished = OffsetRanges::new(start..end, excluded.clone());
         let finished = end - unfinished.count();
 
         let basis = SearchBasis { leader_epoch, state_epoch: report.state_epoch, rules };
         let previous = self.0.backlogs.lock().get(key).cloned();
         let previous = previous.filter(|previous| previous.basis == basis && previous.backlog.finished <= finished);
-        let (mut search, mut census) = previous.map(|previous| (previous.search, previous.census)).unwrap_or_default();
+        let unattended_since = previous.as_ref().and_then(|previous| previous.backlog.unattended_since);
+        let (mut searches, mut census) = previous.map(|it| (it.searches, it.census)).unwrap_or_default();
         let now = shared.replicas.wall_time();
-        let delayed = self.known_delays(key, rules, now);
-        excluded.extend(delayed.iter().map(|(offsets, _)| offsets.clone()));
-        let candidates = OffsetRanges::new(start..end, excluded);
-        search.begin(&candidates, delayed.iter().map(|(_, due)| *due).min(), now);
-        let oldest = self.search(&mut search, *at, basis, &candidates, deadline).await.ok();
+        let [oldest, oldest_due] = self.find_oldest(key, &mut searches, basis, start..end, excluded, deadline).await;
+        let is_unattended = oldest_due.flatten().is_some() && !self.0.sessions.has(group);
         // The second half of a report's time is left to the searches, on which alerts depend.
         let deadline = deadline - MAX_REPORT_TIME / 2;
         let is_counted = has_jobs && self.take_census(&mut census, *at, basis, &unfinished, deadline).await == Ok(true);
@@ -161,10 +172,41 @@ impl ShareService {
             log_start,
             first_unfinished: start,
             pending_dead_letters: report.pending_dead_letters,
-            oldest_due_age: oldest.map(|oldest| oldest.map_or(Duration::ZERO, age)),
-            oldest_due_offset: oldest.flatten().map(|oldest| oldest.offset),
+            oldest_due_age: oldest_due.map(|oldest| oldest.map_or(Duration::ZERO, age)),
+            oldest_due_offset: oldest_due.flatten().map(|oldest| oldest.offset),
+            oldest_age: oldest.map(|oldest| oldest.map_or(Duration::ZERO, age)),
+            unattended_since: is_unattended.then(|| unattended_since.unwrap_or_else(Instant::now)),
         };
-        Ok(Measurement { backlog, taken: Instant::now(), search, basis, census })
+        Ok(Measurement { backlog, taken: Instant::now(), searches, basis, census })
+    }
+
+    /// Finds the oldest due record among the `offsets` that are not `excluded`: first with the records that wait for
+    /// a retry, and then without them. The outer `None` means that the result is unknown for now.
+    async fn find_oldest(
+        &self,
+        key: &GroupPartition,
+        searches: &mut Searches,
+        basis: SearchBasis,
+        offsets: Range<Offset>,
+        mut excluded: Vec<Range<Offset>>,
+        deadline: Instant,
+    ) -> [Option<Option<DueRecord>>; 2] {
+        let now = self.0.shared.replicas.wall_time();
+        let mut next_due = None;
+        let mut run = async |search: &mut OldestDueSearch, waiting: Vec<(Range<Offset>, WallTime)>| {
+            next_due = waiting.iter().map(|(_, due)| *due).chain(next_due).min();
+            excluded.extend(waiting.into_iter().map(|(offsets, _)| offsets));
+            let candidates = OffsetRanges::new(offsets.clone(), excluded.clone());
+            search.begin(&candidates, next_due, now);
+            self.search(search, key.1, basis, &candidates, deadline).await.ok()
+        };
+        let oldest = run(&mut searches.with_retrying, self.known_delays(key, basis.rules, now)).await;
+        let retrying = self.known_backoffs(key, now);
+        if !oldest.flatten().is_some_and(|it| retrying.iter().any(|(offsets, _)| offsets.contains(&it.offset))) {
+            searches.without_retrying = searches.with_retrying;
+            return [oldest, oldest];
+        }
+        [oldest, run(&mut searches.without_retrying, retrying).await]
     }
 
     /// The report without the offsets that the log has lost, or `None` if it has no such offsets.
@@ -214,6 +256,14 @@ impl ShareService {
     ) -> Vec<(Range<Offset>, WallTime)> {
         let Some(driver) = self.loaded(group, *at).filter(|driver| driver.is_current()) else { return Vec::new() };
         driver.view(|machine, _| machine.delayed().filter(|(_, due)| machine.rules() == rules && *due > now).collect())
+    }
+
+    /// The records that wait for a retry, and when to look at them again.
+    fn known_backoffs(&self, (group, at): &GroupPartition, now: WallTime) -> Vec<(Range<Offset>, WallTime)> {
+        let Some(driver) = self.loaded(group, *at).filter(|driver| driver.is_current()) else { return Vec::new() };
+        let due = |rest: Duration| WallTime(now.0.saturating_add(rest.min(MAX_ASSUMED_BACKOFF).as_millis() as i64));
+        let monotonic = self.0.shared.clock.monotonic();
+        driver.view(|machine, _| machine.retrying(monotonic).map(|(offsets, rest)| (offsets, due(rest))).collect())
     }
 
     /// The numbers of records that are acquired, wait for a retry, and wait for their key.

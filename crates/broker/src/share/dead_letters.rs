@@ -5,7 +5,7 @@
 //! therefore resume the work: dead letters may be duplicated, but none are lost.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftsman_coordinator::groups::TopicsToCreate;
@@ -20,6 +20,7 @@ use raftsman_settings::{group, node, topic};
 use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::Driver;
+use super::outcomes::Failure;
 use super::reading::batches;
 use crate::config::BrokerConfig;
 use crate::coordinator::TopicCreator;
@@ -261,7 +262,9 @@ impl Driver {
         match self.next_batch(letters).await {
             Ok((_, batch, last)) if batch.is_empty() => (last, Ok(())),
             Ok((to, batch, last)) => {
-                (last, self.shared.dead_letters.produce(&to, batch.build(0, LeaderEpoch(-1))).await)
+                let count = batch.record_count().unsigned_abs().into();
+                let written = self.shared.dead_letters.produce(&to, batch.build(0, LeaderEpoch(-1))).await;
+                (last, written.map(|()| self.outcomes.add_failed(Failure::DeadLetter, count, Instant::now())))
             }
             Err(error) => (letters.last, Err(error)),
         }

@@ -1,7 +1,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{
@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use super::abandoned::AbandonedRecords;
 use super::dead_letters::{NOT_RESUMED, required_topic};
 use super::offsets::{EARLIEST, leader_log, offset_at};
+use super::outcomes::{AllOutcomes, Failure, Outcomes};
 use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
@@ -43,6 +44,7 @@ pub(super) struct Shared {
     /// or per-key ordering.
     pub removed: Counter,
     pub abandoned: AbandonedRecords,
+    pub outcomes: AllOutcomes,
 }
 
 impl Shared {
@@ -92,6 +94,7 @@ pub(crate) struct Driver {
     pub(super) may_be_reset: AtomicBool,
     /// Why dead letters cannot be written, unless the failure is brief.
     pub(super) dead_letter_failure: Mutex<Option<String>>,
+    pub(super) outcomes: Arc<Outcomes>,
 }
 
 struct Inner {
@@ -185,6 +188,7 @@ impl Driver {
             progress: watch::Sender::new(Progress::Stored(0)),
             may_be_reset: AtomicBool::new(false),
             dead_letter_failure: Mutex::new(is_resuming.then(|| NOT_RESUMED.to_owned())),
+            outcomes: shared.outcomes.of(group, at.topic_id),
         });
         // The previous leader may have left records that still have to be written to the dead-letter topic. `react`
         // starts that write and runs after every change, so apply an empty change.
@@ -219,6 +223,7 @@ impl Driver {
     /// the change and write dead letters.
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
         if let Some(abandoned) = inner.kept.machine_mut().take_abandoned() {
+            self.outcomes.add_failed(Failure::Abandoned, abandoned.records, Instant::now());
             self.shared.abandoned.add(&self.shared.image(), (self.key.group.clone(), self.at), abandoned);
         }
         let machine = inner.kept.machine();

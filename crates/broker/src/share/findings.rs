@@ -1,18 +1,22 @@
-//! What `raftsman health` reports about queues.
+//! The [conditions](raftsman_conditions) of queues.
 //!
 //! After a restart or an election, a partition leader does not know its pending dead letters until it loads the share
 //! partition. The share coordinator therefore reports those that the metadata explains, and those that the current
 //! leader has not loaded. The leader reports all its failures, because the coordinator's settings may differ.
 //! Both use the same words for the same cause, so that `raftsman health` prints it once.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{NO_WORKERS, QUEUE_BLOCKED, SHARE_SESSIONS_EXHAUSTED, WAITING_LIMIT};
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_coordinator::share_state::{Key, Stored};
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, StaticSettings};
+use raftsman_protocol::Str;
 use raftsman_settings::{TimestampType, group, topic};
-use raftsman_types::{TopicId, TopicIdPartition};
+use raftsman_types::{BrokerId, TopicId, TopicIdPartition, span};
 
 use super::dead_letters::{NOT_RESUMED, required_topic};
 use super::progress::{pending_dead_letters, recipient};
@@ -21,50 +25,94 @@ use super::{Driver, ShareService};
 
 /// How long a check waits for the share coordinator to load. It is below the request timeout of `raftsman health`.
 const MAX_LOAD_WAIT: Duration = Duration::from_secs(1);
+const LOAD_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// How long due jobs may lack a worker. Workers restart, or find a new leader, within this time.
+const MAX_UNATTENDED: Duration = Duration::from_secs(30);
+/// How long a rejected share session is reported. A rejected worker retries sooner.
+const REJECTION_SHOWN: Duration = Duration::from_secs(15);
 /// The upper bound of `share.partition.max.waiting.records`.
 const MAX_WAITING_RECORDS: i64 = 20_000;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Finding {
-    /// Whether jobs are stuck until an operator acts. Otherwise the finding is a warning.
-    pub blocks_queue: bool,
-    /// The topics that the message names.
-    pub topics: Vec<Arc<str>>,
-    pub message: String,
+/// Prefixes the message with the group and the partition.
+pub(super) fn located(mut condition: Condition, image: &MetadataImage, key: &Key) -> Option<Condition> {
+    let topic = image.topic(TopicId(key.topic))?;
+    condition.message = format!("group {} in {}-{}: {}", key.group, topic.name, key.partition, condition.message);
+    Some(condition.naming_topic(topic.name.clone()).naming_group(&*key.group))
 }
 
-impl Finding {
-    pub(super) fn located(mut self, image: &MetadataImage, key: &Key) -> Option<Finding> {
-        let topic = image.topic(TopicId(key.topic))?;
-        self.message = format!("group {} in {}-{}: {}", key.group, topic.name, key.partition, self.message);
-        self.topics.push(topic.name.clone());
-        Some(self)
-    }
-
-    fn of_dead_letters(count: i64, topic: String, reason: &str) -> Finding {
-        let message = format!("{count} failed records wait for the dead-letter topic: {reason}");
-        Finding { blocks_queue: true, topics: vec![topic.into()], message }
-    }
+fn blocked_dead_letters(count: i64, topic: &str, reason: &str) -> Condition {
+    let message = format!("{count} failed records wait for the dead-letter topic: {reason}");
+    Condition::new(&QUEUE_BLOCKED, message).naming_topic(topic)
 }
 
 impl ShareService {
-    /// Waits for the states that [`findings`](Self::findings) reads. Returns a finding if they are still loading.
-    /// Without dead-letter topics, the states do not matter.
-    pub(crate) async fn wait_for_stored_states(&self) -> Option<Finding> {
-        if self.0.shared.states.wait_until_loaded(Duration::ZERO).await {
-            return None;
-        }
-        let image = self.0.shared.image();
-        let name = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
-        let has_topics = image.configs.values().any(|own| name.set_in(&**own).is_some_and(|name| !name.is_empty()));
-        if !has_topics || self.0.shared.states.wait_until_loaded(MAX_LOAD_WAIT).await {
-            return None;
-        }
-        let message = "a share coordinator is still loading, so its queues wait and their dead letters are unknown";
-        Some(Finding { blocks_queue: true, topics: Vec::new(), message: message.to_owned() })
+    /// Everything that is wrong with the share groups on this broker. Blocks while a replica writes, and while the
+    /// share coordinator loads.
+    pub(crate) fn conditions(&self, own_id: BrokerId, file: &StaticSettings) -> Vec<Condition> {
+        let now = Instant::now();
+        let mut all = Vec::from_iter(self.wait_for_stored_states());
+        all.extend(self.findings());
+        all.extend(self.endangered_jobs(own_id, file));
+        all.extend(self.0.shared.outcomes.conditions(&self.0.shared.image(), own_id, now));
+        all.extend(self.unattended_queues(own_id, now));
+        all.extend(self.expiring_dead_letters(now));
+        all.extend(self.rejected_workers(own_id, now));
+        all.sort_by(|a, b| a.message.cmp(&b.message));
+        all.dedup();
+        all
     }
 
-    pub(crate) fn findings(&self) -> Vec<Finding> {
+    /// Waits for the states that [`findings`](Self::findings) reads. Returns a condition if they are still loading.
+    /// Without dead-letter topics, the states do not matter.
+    fn wait_for_stored_states(&self) -> Option<Condition> {
+        let name = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
+        let has_topics = |image: &MetadataImage| {
+            image.configs.values().any(|own| name.set_in(&**own).is_some_and(|name| !name.is_empty()))
+        };
+        let started = Instant::now();
+        while self.0.shared.states.is_loading() && has_topics(&self.0.shared.image()) {
+            if started.elapsed() >= MAX_LOAD_WAIT {
+                let message =
+                    "a share coordinator is still loading, so its queues wait and their dead letters are unknown";
+                return Some(Condition::new(&QUEUE_BLOCKED, message).with_remedy("Wait, and repeat the check"));
+            }
+            std::thread::sleep(LOAD_POLL_INTERVAL);
+        }
+        None
+    }
+
+    /// The queues whose due jobs no worker fetches from this broker.
+    pub(crate) fn unattended_queues(&self, own_id: BrokerId, now: Instant) -> Vec<Condition> {
+        let image = self.0.shared.image();
+        let mut queues = BTreeMap::<_, Duration>::new();
+        for (group, at, backlog) in self.backlogs() {
+            if backlog.unattended_since.is_some_and(|since| now.duration_since(since) >= MAX_UNATTENDED)
+                && !self.0.sessions.has(&group)
+                && let Some(topic) = image.topic(at.topic_id).filter(|topic| image.has_jobs(&group, topic))
+            {
+                let oldest = queues.entry((group, topic.name.clone())).or_default();
+                *oldest = backlog.oldest_due_age.unwrap_or_default().max(*oldest);
+            }
+        }
+        let describe = |((group, topic), oldest): ((Str, Arc<str>), Duration)| {
+            let age = span(i64::try_from(oldest.as_millis()).unwrap_or(i64::MAX));
+            let message = format!(
+                "group {group} in {topic}: jobs have been due for {age}, but no worker fetches from node {own_id}"
+            );
+            Condition::new(&NO_WORKERS, message).naming_topic(topic).naming_group(&*group)
+        };
+        queues.into_iter().map(describe).collect()
+    }
+
+    fn rejected_workers(&self, own_id: BrokerId, now: Instant) -> Option<Condition> {
+        self.0.sessions.rejected_at().filter(|at| now.duration_since(*at) < REJECTION_SHOWN)?;
+        let limit = self.0.config.max_sessions;
+        let message = format!("node {own_id} has reached group.share.max.share.sessions={limit}");
+        Some(Condition::new(&SHARE_SESSIONS_EXHAUSTED, message))
+    }
+
+    /// The blocked share partitions, and those that have lost jobs.
+    pub(crate) fn findings(&self) -> Vec<Condition> {
         let image = self.0.shared.image();
         let mut findings = Vec::new();
         for driver in self.drivers() {
@@ -72,7 +120,7 @@ impl ShareService {
             let has_fixed_delay =
                 image.topic_setting(&topic.name, topic::MESSAGE_TIMESTAMP_TYPE) == Some(TimestampType::LogAppendTime);
             let own = [self.failed_dead_letters(&image, &driver), self.reached_limit(&driver, has_fixed_delay)];
-            findings.extend(own.into_iter().filter_map(|finding| finding?.located(&image, &driver.key)));
+            findings.extend(own.into_iter().filter_map(|finding| located(finding?, &image, &driver.key)));
         }
         for (key, stored) in self.0.shared.states.all_stored() {
             findings.extend(self.stored_dead_letters(&image, &key, &stored));
@@ -81,7 +129,7 @@ impl ShareService {
         findings
     }
 
-    fn stored_dead_letters(&self, image: &MetadataImage, key: &Key, stored: &Stored) -> Option<Finding> {
+    fn stored_dead_letters(&self, image: &MetadataImage, key: &Key, stored: &Stored) -> Option<Condition> {
         let count = Some(pending_dead_letters(stored)).filter(|count| *count > 0)?;
         let at = TopicIdPartition { topic_id: TopicId(key.topic), partition: key.partition };
         let topic = required_topic(image, &key.group, at).filter(|_| recipient(image, at).is_some())?;
@@ -90,18 +138,18 @@ impl ShareService {
             Ok(()) if stored.leader_epoch < image.partition(at)?.leader_epoch.0 => NOT_RESUMED.to_owned(),
             Ok(()) => return None,
         };
-        Finding::of_dead_letters(count, topic, &reason).located(image, key)
+        located(blocked_dead_letters(count, &topic, &reason), image, key)
     }
 
-    fn failed_dead_letters(&self, image: &MetadataImage, driver: &Driver) -> Option<Finding> {
+    fn failed_dead_letters(&self, image: &MetadataImage, driver: &Driver) -> Option<Condition> {
         let reason = driver.dead_letter_failure.lock().clone()?;
         let count = driver.view(|machine, _| machine.dead_letter_count());
         let topic = image.group_setting(&driver.key.group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
         let reason = self.0.shared.dead_letters.check(image, &topic).err().unwrap_or(reason);
-        (count > 0 && driver.is_current()).then(|| Finding::of_dead_letters(count, topic, &reason))
+        (count > 0 && driver.is_current()).then(|| blocked_dead_letters(count, &topic, &reason))
     }
 
-    fn reached_limit(&self, driver: &Arc<Driver>, has_fixed_delay: bool) -> Option<Finding> {
+    fn reached_limit(&self, driver: &Arc<Driver>, has_fixed_delay: bool) -> Option<Condition> {
         let waiting = driver.has_waits().then(|| self.summarize(driver))?.filter(|waiting| waiting.is_limit_reached)?;
         if has_fixed_delay && waiting.delayed > 0 {
             // Records become due in the order of the log, so the unread ones are not due either.
@@ -127,7 +175,7 @@ impl ShareService {
         };
         let count = waiting.backoff + waiting.delayed + waiting.blocked;
         let message = format!("{count} records wait, which is the limit, so {effect}. {remedy}");
-        Some(Finding { blocks_queue: late.is_some(), topics: Vec::new(), message })
+        Some(Condition::new(if late.is_some() { &QUEUE_BLOCKED } else { &WAITING_LIMIT }, message))
     }
 }
 

@@ -14,13 +14,20 @@ const KINDS: [(Acknowledgement, &str); 4] = [
 pub struct AcknowledgedRecords([Counter; KINDS.len()]);
 
 impl AcknowledgedRecords {
-    pub(crate) fn count(&self, batches: &[AcknowledgedBatch]) {
+    /// Returns the number of accepted records.
+    pub(super) fn count(&self, batches: &[AcknowledgedBatch]) -> u64 {
+        let mut accepted = 0_u64;
         for batch in batches {
             let each = if batch.kinds.len() == 1 { batch.last.abs_diff(batch.first).saturating_add(1) } else { 1 };
             for ((kind, _), counter) in KINDS.iter().zip(&self.0) {
-                counter.add(each * batch.kinds.iter().filter(|said| *said == kind).count() as u64);
+                let records = each * batch.kinds.iter().filter(|said| *said == kind).count() as u64;
+                counter.add(records);
+                if *kind == Acknowledgement::Accept {
+                    accepted = accepted.saturating_add(records);
+                }
             }
         }
+        accepted
     }
 
     pub fn by_kind(&self) -> impl Iterator<Item = (&'static str, u64)> {

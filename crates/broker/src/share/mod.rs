@@ -8,7 +8,7 @@
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
 //! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`,
-//! `retention`.
+//! `outcomes`, `retention`, `expiry`.
 
 mod abandoned;
 mod backlog;
@@ -16,9 +16,11 @@ mod connection;
 mod dead_letters;
 pub(crate) mod decoding;
 mod driver;
+mod expiry;
 mod findings;
 mod metrics;
 mod offsets;
+mod outcomes;
 mod pace;
 mod progress;
 pub(crate) mod reading;
@@ -33,7 +35,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use raftsman_coordinator::share_partition::{Limits, SessionEnd};
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, Limits, SessionEnd};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, SystemClock};
@@ -48,7 +50,6 @@ pub use connection::ShareConnection;
 pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::{LOAD_TIMEOUT, PreviousBackoffs, Shared};
-pub(crate) use findings::Finding;
 pub use metrics::AcknowledgedRecords;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
@@ -83,6 +84,7 @@ struct Inner {
     acknowledged: AcknowledgedRecords,
     slots: Mutex<Slots>,
     backlogs: Mutex<HashMap<GroupPartition, backlog::Measurement>>,
+    old_dead_letters: Mutex<HashMap<TopicIdPartition, expiry::OldDeadLetters>>,
 }
 
 struct Slots {
@@ -117,6 +119,7 @@ impl ShareService {
             waiting_total: Arc::default(),
             removed: Counter::default(),
             abandoned: Default::default(),
+            outcomes: Default::default(),
         });
         let inner = Arc::new(Inner {
             config: config.clone(),
@@ -125,6 +128,7 @@ impl ShareService {
             acknowledged: AcknowledgedRecords::default(),
             slots: Mutex::new(Slots { by_group: HashMap::new() }),
             backlogs: Mutex::default(),
+            old_dead_letters: Mutex::default(),
         });
         inner.shared.tokio.spawn(boxed(waiting::check_periodically(Arc::downgrade(&inner))));
         ShareService(inner)
@@ -132,6 +136,11 @@ impl ShareService {
 
     pub fn acknowledged(&self) -> &AcknowledgedRecords {
         &self.0.acknowledged
+    }
+
+    /// Counts acknowledgements that `driver` has applied.
+    pub(crate) fn count_acknowledged(&self, driver: &Driver, batches: &[AcknowledgedBatch]) {
+        driver.outcomes.add_succeeded(self.0.acknowledged.count(batches));
     }
 
     /// The driver for a group and a partition that this broker leads, loaded on first use.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_coordinator::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, Key, NOT_BEGUN, Stored};
-use raftsman_metadata::{MetadataImage, features};
+use raftsman_metadata::{MetadataImage, StaticSettings, features};
 use raftsman_protocol::messages::report_share_progress::{FinishedOffsets, ReportShareProgressRequest, ShareProgress};
 use raftsman_types::{BrokerId, ErrorCode, TopicId, TopicIdPartition};
 use rand::seq::SliceRandom;
@@ -21,7 +21,12 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_REQUEST_BYTES: usize = 512 * 1024;
 
 impl ShareService {
-    pub(crate) async fn report_progress_periodically(self, own_id: BrokerId) {
+    /// Runs the periodic measurements.
+    pub(crate) async fn monitor(self, own_id: BrokerId, file: StaticSettings) {
+        tokio::join!(self.report_progress_periodically(own_id), self.measure_dead_letters_periodically(own_id, &file));
+    }
+
+    async fn report_progress_periodically(&self, own_id: BrokerId) {
         loop {
             raftsman_net::tick::sleep_until_tick(INTERVAL).await;
             self.report_progress(own_id).await;

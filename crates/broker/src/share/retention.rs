@@ -3,20 +3,23 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{JOBS_EXPIRING, JOBS_REMOVED};
 use raftsman_coordinator::share_state::{Key, Stored};
 use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_replica::ReplicaMeasures;
 use raftsman_settings::TopicConfig;
 use raftsman_types::{BrokerId, TopicId, WallTime, size, span};
 
-use super::{Backlog, Finding, ShareService};
+use super::findings::located;
+use super::{Backlog, ShareService};
 
 /// How long removed jobs are a finding.
 const REMOVED_WARNING_MS: i64 = 7 * 86_400_000;
 
 impl ShareService {
     /// Finds the backlogs that have used half of their topic's retention.
-    pub(crate) fn endangered_jobs(&self, own_id: BrokerId, file: &StaticSettings) -> Vec<Finding> {
+    pub(super) fn endangered_jobs(&self, own_id: BrokerId, file: &StaticSettings) -> Vec<Condition> {
         let image = self.0.shared.image();
         let logs = LazyCell::new(|| -> BTreeMap<_, _> {
             self.0.shared.replicas.measure().into_iter().map(|log| ((log.topic.clone(), log.partition), log)).collect()
@@ -36,7 +39,8 @@ impl ShareService {
                  -c {setting}=-1",
                 topic.name
             );
-            warning(message).located(&image, &Key { group, topic: at.topic_id.0, partition: at.partition })
+            let key = Key { group, topic: at.topic_id.0, partition: at.partition };
+            located(Condition::new(&JOBS_EXPIRING, message), &image, &key)
         });
         findings.collect()
     }
@@ -45,7 +49,7 @@ impl ShareService {
 /// Returns the setting, and how close the jobs are to it. Retention counts from a job's timestamp, so a delay uses a
 /// part of it.
 fn danger_by_age(backlog: &Backlog, config: &TopicConfig) -> Option<(&'static str, String)> {
-    let due_ms = i64::try_from(backlog.oldest_due_age?.as_millis()).ok().filter(|ms| *ms > 0)?;
+    let due_ms = i64::try_from(backlog.oldest_age?.as_millis()).ok().filter(|ms| *ms > 0)?;
     let delay_ms = config.delivery_delay_ms.max(0);
     (config.retention_ms >= 0 && due_ms >= (config.retention_ms - delay_ms) / 2).then(|| {
         let age = span(due_ms.saturating_add(delay_ms));
@@ -64,7 +68,7 @@ fn danger_by_size(backlog: &Backlog, log: &ReplicaMeasures, limit: u64) -> Optio
     })
 }
 
-pub(super) fn removed_jobs(image: &MetadataImage, key: &Key, stored: &Stored, now: WallTime) -> Option<Finding> {
+pub(super) fn removed_jobs(image: &MetadataImage, key: &Key, stored: &Stored, now: WallTime) -> Option<Condition> {
     let ago_ms = now.0.saturating_sub(stored.removed_ms).max(0);
     if stored.removed_count == 0 || ago_ms >= REMOVED_WARNING_MS {
         return None;
@@ -76,9 +80,5 @@ pub(super) fn removed_jobs(image: &MetadataImage, key: &Key, stored: &Stored, no
         stored.removed_count,
         span(ago_ms)
     );
-    warning(message).located(image, key)
-}
-
-fn warning(message: String) -> Finding {
-    Finding { blocks_queue: false, topics: Vec::new(), message }
+    located(Condition::new(&JOBS_REMOVED, message), image, key)
 }

@@ -37,6 +37,7 @@ struct AllSessions<P> {
     groups: HashMap<Str, GroupActivity>,
     last_id: u64,
     used_slots: usize,
+    rejected_at: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -76,6 +77,7 @@ impl<P: Default> Sessions<P> {
         }
         if epoch == FIRST {
             if all.used_slots + member.slots() > self.capacity {
+                all.rejected_at = Some(Instant::now());
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             all.last_id += 1;
@@ -126,6 +128,11 @@ impl<P: Default> Sessions<P> {
         self.all.lock().groups.get_mut(group)?.last_request.replace(now)
     }
 
+    /// When the limit last kept a member from starting a session.
+    pub fn rejected_at(&self) -> Option<Instant> {
+        self.all.lock().rejected_at
+    }
+
     /// Whether any member of the group has a session.
     pub fn has(&self, group: &Str) -> bool {
         self.all.lock().groups.contains_key(group)
@@ -145,7 +152,9 @@ mod tests {
             |name, epoch| sessions.advance(&member(name), &Principal::Node, epoch, count).map(|(_, before)| before);
         assert_eq!(ask("a", 1), Err(ErrorCode::ShareSessionNotFound));
         assert_eq!((ask("a", FIRST), ask("b", FIRST)), (Ok(0), Ok(0)));
+        assert_eq!(sessions.rejected_at(), None);
         assert_eq!(ask("c", FIRST), Err(ErrorCode::ShareSessionLimitReached));
+        assert!(sessions.rejected_at().is_some());
         assert_eq!(ask("a", 1), Ok(1));
         assert_eq!(ask("a", 1), Err(ErrorCode::InvalidShareSessionEpoch));
         assert!(!sessions.remove(&member("a"), Some(7)));

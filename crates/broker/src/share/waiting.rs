@@ -86,6 +86,7 @@ impl ShareService {
         self.expire_backlogs(now);
         let measured = self.0.backlogs.lock().keys().cloned().collect();
         self.0.shared.abandoned.flush(&self.0.shared.image(), &measured);
+        self.0.shared.outcomes.sweep(now);
         let mut slots = self.0.slots.lock();
         slots.sweep(now);
         if self.is_budget_exhausted() {

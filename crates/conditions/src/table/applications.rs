@@ -1,13 +1,57 @@
 //! Queues, consumer groups and cluster links.
 
-use crate::Line::{Labelled, Summary};
+use crate::Line::{Each, Labelled, Summary};
 
 kinds! {
     QUEUE_BLOCKED = Problem "queues" "A queue is blocked" {
         line: Labelled("Queue blocked"),
         remedy: "Repair the dead-letter topic, or see the limit of waiting records",
         page: "share-groups#dead-letter-queue",
-        alerts: &["RaftsmanDeadLettersBlocked"],
+        alerts: &["RaftsmanDeadLettersBlocked", "RaftsmanQueueAtLimit"],
+    }
+    JOBS_FAILING = Problem "jobs-failing" "Every job of a queue fails" {
+        line: Each("Jobs failing"),
+        remedy: "Read the workers' logs, and fix or stop the workers. Then run `raftsman queues redrive`",
+        page: "operating-queues#failing-jobs",
+    }
+    SHARE_SESSIONS_EXHAUSTED = Problem "share-sessions" "A broker rejects new workers" {
+        line: Each("Workers rejected"),
+        remedy: "Stop the workers that you do not need, or raise `group.share.max.share.sessions`",
+        page: "share-groups#settings",
+    }
+    JOBS_DIED = Warning "jobs-died" "Some jobs have become dead letters" {
+        remedy: "Read the dead letters and the workers' logs. Then run `raftsman queues redrive`",
+        page: "operating-queues#failing-jobs",
+        alerts: &["RaftsmanJobsDying"],
+    }
+    JOBS_ABANDONED = Warning "jobs-abandoned" "Failed jobs were not kept" {
+        remedy: "Set the group's `errors.deadletterqueue.topic.name`. The broker's log has the offsets of the jobs",
+        page: "share-groups#dead-letter-queue",
+        alerts: &["RaftsmanJobsAbandoned"],
+    }
+    DEAD_LETTERS_EXPIRING = Warning "dead-letters-expiring" "Dead letters will expire" {
+        remedy: "Run `raftsman queues redrive` or `raftsman queues purge --dead-letters`, or raise the retention of \
+                 the dead-letter topic",
+        page: "operating-queues#retention",
+    }
+    NO_WORKERS = Warning "no-workers" "A queue has due jobs and no worker" {
+        remedy: "Start the workers. If the queue is retired, delete it",
+        page: "operating-queues#stalled-queues",
+        causes: &[&JOBS_EXPIRING],
+        alerts: &["RaftsmanQueueBehind"],
+    }
+    WAITING_LIMIT = Warning "waiting-limit" "Too many jobs of a queue wait" {
+        remedy: "Raise the group's `share.partition.max.waiting.records`, or keep distant jobs in a separate topic",
+        page: "queues#limits",
+    }
+    JOBS_EXPIRING = Warning "jobs-expiring" "Retention will remove unfinished jobs" {
+        remedy: "Start more workers, or raise the topic's retention",
+        page: "operating-queues#retention",
+    }
+    JOBS_REMOVED = Warning "jobs-removed" "Unfinished jobs were removed" {
+        remedy: "Raise the topic's retention, and submit the jobs again",
+        page: "operating-queues#retention",
+        alerts: &["RaftsmanJobsDeleted"],
     }
     GROUP_STALLED = Problem "stalled" "A group is stalled" {
         line: Summary("Only in the console"),
@@ -25,5 +69,18 @@ kinds! {
         remedy: "The copy lacks records or offsets. `raftsman link describe` prints the remedy",
         page: "link-problems",
         alerts: &["RaftsmanLinkFailed", "RaftsmanLinkIncomplete", "RaftsmanLinkSourceUnavailable", "RaftsmanLinkCannotWrite"],
+    }
+    LINK_PAUSED = Warning "link-paused" "A cluster link is paused" {
+        remedy: "A failover would lose the records since the pause. Run `raftsman link resume`",
+        page: "cluster-linking#monitor-a-link",
+    }
+    LINK_STALLED = Warning "link-stalled" "A cluster link is not keeping up" {
+        remedy: "Raise the link's `--throttle`, and check the source's quotas and the network",
+        page: "cluster-linking#monitor-a-link",
+        alerts: &["RaftsmanLinkLagGrows", "RaftsmanLinkOffsetsOld"],
+    }
+    FAILOVER_OFFSETS = Warning "failover-offsets" "A failover did not check the group offsets" {
+        remedy: "Reset any offset that `raftsman groups describe` shows beyond the end of its partition",
+        page: "link-failover#fail-over",
     }
 }

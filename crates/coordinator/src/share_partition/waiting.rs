@@ -114,6 +114,14 @@ impl SharePartition {
         })
     }
 
+    /// The records that wait for a retry, with the rest of their backoff.
+    pub fn retrying(&self, now: MonotonicTime) -> impl Iterator<Item = (Range<Offset>, Duration)> {
+        self.spans.of_kind(Kind::Backoff).filter_map(move |(first, span)| match span.status {
+            Status::Backoff(until) if until > now => Some((first..span.last + 1, until.since(now))),
+            _ => None,
+        })
+    }
+
     /// The first offset that the leader has not read for the group.
     pub fn first_unread(&self) -> Offset {
         self.end.min(self.acquirable_end()).max(self.start)

@@ -51,6 +51,7 @@ pub(crate) fn link_service(
         images: metadata.subscribe(),
         replicas: replicas.clone(),
         cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),
+        conditions: config.conditions.clone(),
     })
 }
 

@@ -74,7 +74,7 @@ async fn apply_to_partition(
         machine.acknowledge(now, &settings.limits, member, batches)
     });
     applied?;
-    ctx.state.share.acknowledged().count(batches);
+    ctx.state.share.count_acknowledged(&driver, batches);
     Ok((driver, change))
 }
 

@@ -1,5 +1,6 @@
 //! What queue settings change for workers and operators.
 
+use raftsman_conditions::Condition;
 use raftsman_coordinator::share_partition::Limits;
 use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
@@ -11,6 +12,7 @@ use raftsman_types::LeaderEpoch;
 use super::*;
 use crate::api::tests::read_committed::marker;
 use crate::api::tests::sole::now_ms;
+use crate::conditions::queues::of_queues;
 use crate::share::{Backlog, ShareGroupSettings};
 
 const BACKOFF: &str = "share.retry.backoff.ms";
@@ -48,6 +50,10 @@ async fn backlog(sole: &SoleBroker) -> Backlog {
 async fn problems(sole: &SoleBroker) -> String {
     let findings = sole.broker.ask(&DescribeIntegrityRequest::default(), 0).await.unwrap().findings;
     findings.iter().filter(|finding| finding.blocks_queue).map(|finding| finding.message.as_str()).collect()
+}
+
+fn kinds(conditions: &[Condition]) -> Vec<&'static str> {
+    conditions.iter().map(|condition| condition.kind.name).collect()
 }
 
 fn abandoned(sole: &SoleBroker) -> u64 {
@@ -155,6 +161,56 @@ async fn the_backlog_is_measured_without_members_and_scheduled_records_have_no_a
 }
 
 #[tokio::test]
+async fn a_job_in_its_backoff_is_not_due_but_still_ages() {
+    let sole = leader_with(BACKOFF, "300000").await;
+    reset_offset(&sole, 3).await;
+    schedule(&sole, &[-130, -70]).await;
+    let hours = async || {
+        let backlog = backlog(&sole).await;
+        [backlog.oldest_due_age, backlog.oldest_age].map(|age| age.unwrap().as_secs() / 3_600)
+    };
+    assert_eq!(hours().await, [2, 2]);
+    assert_eq!(acquired(fetch(&sole, "a", 0).await), [(3, 4, 1)]);
+    for (epoch, offset, expected) in [(1, 3, [1, 2]), (2, 4, [0, 2])] {
+        assert_eq!(acknowledge(&sole, "a", epoch, offset, &[RELEASE]).await, ErrorCode::None);
+        assert_eq!(hours().await, expected);
+    }
+}
+
+#[tokio::test]
+async fn due_jobs_without_a_worker_are_a_warning_after_a_while() {
+    let sole = leader_with(BACKOFF, "1").await;
+    let state = &sole.broker.state;
+    let after =
+        |seconds| state.share.unattended_queues(state.config.node_id, Instant::now() + Duration::from_secs(seconds));
+    reset_offset(&sole, 3).await;
+    backlog(&sole).await;
+    assert_eq!(after(60), []);
+    schedule(&sole, &[-5]).await;
+    backlog(&sole).await;
+    assert_eq!(kinds(&after(60)), ["no-workers"]);
+    fetch(&sole, "a", 0).await;
+    assert_eq!(after(60), []);
+}
+
+#[tokio::test]
+async fn old_dead_letters_are_a_warning_while_their_retention_is_near() {
+    let mut sole = leader_with(BACKOFF, "1").await;
+    sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "orders")]);
+    sole.broker.state.replicas.delete_records(AT, 3).unwrap();
+    schedule(&sole, &[-55, -50, -10]).await;
+    let expiring = "group workers in orders-0: up to 2 dead letters will expire within 15 min, and were neither \
+                    redriven nor purged";
+    for (retention_ms, expected) in [("7200000", ""), ("3600000", expiring), ("-1", "")] {
+        sole.set(&[("retention.ms", retention_ms)]);
+        let state = &sole.broker.state;
+        state.share.measure_old_dead_letters(state.config.node_id, &state.config.raw).await;
+        let conditions = state.share.expiring_dead_letters(Instant::now() + Duration::from_secs(60));
+        assert_eq!(String::from_iter(conditions.into_iter().map(|it| it.message)), expected);
+    }
+}
+
+#[tokio::test]
 async fn deleted_jobs_are_counted_without_members_and_stay_counted_when_the_delay_is_removed() {
     let mut sole = leader().await;
     let share = sole.broker.state.share.clone();
@@ -220,7 +276,7 @@ async fn only_a_queue_waits_for_a_missing_dead_letter_topic_and_abandoned_record
             sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "")]);
         }
         until(|| abandoned(&sole) == 2).await;
-        assert_eq!(share.findings(), []);
+        assert_eq!(kinds(&of_queues(&sole.broker.state)), ["jobs-abandoned"]);
     }
 }
 

@@ -1,0 +1,119 @@
+//! Warns of dead letters that retention will remove before anyone has redriven or purged them.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::DEAD_LETTERS_EXPIRING;
+use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings, TopicImage};
+use raftsman_protocol::redrive::RECORD_SUFFIX;
+use raftsman_settings::group;
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicIdPartition, span};
+
+use super::ShareService;
+use super::offsets::{EARLIEST, LATEST, offset_at};
+
+const INTERVAL: Duration = Duration::from_secs(15);
+/// A new leader learns within this time which dead letters were redriven.
+const REPORT_DELAY: Duration = Duration::from_secs(10);
+
+/// The dead letters of one partition that have used three quarters of their retention.
+#[derive(Clone)]
+pub(super) struct OldDeadLetters {
+    offsets: Range<Offset>,
+    retention_ms: i64,
+    leader_epoch: LeaderEpoch,
+    /// The first measurement in this leader epoch.
+    since: Instant,
+}
+
+/// The queues by their dead-letter topics. Other share groups have their own consumers for dead letters.
+fn queues_by_topic(image: &MetadataImage) -> BTreeMap<&str, (&TopicImage, Vec<&str>)> {
+    let mut all = BTreeMap::<_, (&TopicImage, Vec<&str>)>::new();
+    for (name, settings) in image.configs_of(ConfigResourceType::Group) {
+        let name = &**name;
+        if let Some(topic) = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.set_in(settings)
+            && let Some(topic) = image.topic_by_name(&topic)
+            && (image.is_queue(name, topic) || topic.name.strip_prefix("dlq.") == Some(name))
+            && image.read_only_mirror(topic.id).is_none()
+        {
+            all.entry(&*topic.name).or_insert((topic, Vec::new())).1.push(name);
+        }
+    }
+    all
+}
+
+impl ShareService {
+    pub(super) async fn measure_dead_letters_periodically(&self, own_id: BrokerId, file: &StaticSettings) {
+        loop {
+            raftsman_net::tick::sleep_until_tick(INTERVAL).await;
+            self.measure_old_dead_letters(own_id, file).await;
+        }
+    }
+
+    pub(crate) async fn measure_old_dead_letters(&self, own_id: BrokerId, file: &StaticSettings) {
+        let image = self.0.shared.image();
+        let previous = self.0.old_dead_letters.lock().clone();
+        let mut measured = HashMap::new();
+        for (topic, _) in queues_by_topic(&image).into_values() {
+            let config = image.topic_config(&topic.name, Some(own_id), file).ok();
+            let Some(config) = config.filter(|it| it.cleanup_policy.delete && it.retention_ms >= 0) else { continue };
+            for (index, partition) in topic.partitions.iter().filter(|(_, it)| it.leader == Some(own_id)) {
+                let at = TopicIdPartition { topic_id: topic.id, partition: *index };
+                let leader_epoch = partition.leader_epoch;
+                let earlier = previous.get(&at).filter(|it| it.leader_epoch == leader_epoch);
+                match self.older_than(at, leader_epoch, config.retention_ms / 4 * 3).await {
+                    Ok(offsets) => {
+                        let since = earlier.map_or_else(Instant::now, |it| it.since);
+                        let retention_ms = config.retention_ms;
+                        measured.insert(at, OldDeadLetters { offsets, retention_ms, leader_epoch, since });
+                    }
+                    Err(error) => {
+                        tracing::debug!(partition = %at, %error, "the age of dead letters is not measured");
+                        measured.extend(earlier.map(|it| (at, it.clone())));
+                    }
+                }
+            }
+        }
+        *self.0.old_dead_letters.lock() = measured;
+    }
+
+    async fn older_than(&self, at: TopicIdPartition, epoch: LeaderEpoch, ms: i64) -> Result<Range<Offset>, ErrorCode> {
+        let shared = &self.0.shared;
+        let start = offset_at(shared, at, epoch, EARLIEST).await?;
+        let end = offset_at(shared, at, epoch, LATEST).await?;
+        if start == end {
+            return Ok(start..end);
+        }
+        let newer = offset_at(shared, at, epoch, shared.replicas.wall_time().0.saturating_sub(ms).max(0)).await?;
+        Ok(start..if newer < 0 { end } else { newer })
+    }
+
+    /// In a topic that queues share, a dead letter counts as handled once any of them has passed it.
+    pub(crate) fn expiring_dead_letters(&self, now: Instant) -> Vec<Condition> {
+        let image = self.0.shared.image();
+        let queues = queues_by_topic(&image);
+        let measured = self.0.old_dead_letters.lock().clone();
+        let describe = |(at, old): (TopicIdPartition, OldDeadLetters)| {
+            let (topic, groups) = queues.get(&*image.topic(at.topic_id)?.name)?;
+            let redrives = groups.iter().filter_map(|name| self.backlog(&format!("{name}{RECORD_SUFFIX}").into(), at));
+            let first = redrives.map(|it| it.first_unfinished).fold(old.offsets.start, Offset::max);
+            let is_known = now.duration_since(old.since) >= REPORT_DELAY
+                && self.0.shared.leader_epoch(at) == Some(old.leader_epoch);
+            (is_known && first < old.offsets.end).then(|| {
+                let message = format!(
+                    "group {} in {}-{}: up to {} dead letters will expire within {}, and were neither redriven nor purged",
+                    groups.join(", "),
+                    topic.name,
+                    at.partition,
+                    old.offsets.end - first,
+                    span(old.retention_ms / 4)
+                );
+                let condition = Condition::new(&DEAD_LETTERS_EXPIRING, message).naming_topic(topic.name.clone());
+                groups.iter().fold(condition, |condition, name| condition.naming_group(*name))
+            })
+        };
+        measured.into_iter().filter_map(describe).collect()
+    }
+}
