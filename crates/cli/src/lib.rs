@@ -92,7 +92,7 @@ fn run(Arguments { log_level, command }: Arguments, pages: &[Page]) -> Result<Ex
         Command::Secure(command) => secure::run(&command),
         Command::Takeover(command) => takeover::run(&command, log_level),
         Command::Link(command) => link::run(&command),
-        Command::Health(command) => health::run(&command, pages),
+        Command::Health(command) => health::run(&command),
         Command::Docs(command) => docs::run(&command, pages),
         Command::Balance(command) => balance::run(&command),
         Command::Topics(command) => topics::run(&command),

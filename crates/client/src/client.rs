@@ -93,7 +93,16 @@ impl Client {
     /// # Errors
     /// An address is malformed.
     pub fn unconnected(bootstrap: &str, options: ClientOptions) -> Result<Client, ClientError> {
-        let bootstrap = parse_bootstrap(bootstrap)?;
+        Ok(Client::of_addresses(parse_bootstrap(bootstrap)?, options))
+    }
+
+    /// An unconnected client with the same bootstrap addresses and options, whose requests delay none of this client's.
+    #[must_use]
+    pub fn with_own_connections(&self) -> Client {
+        Client::of_addresses(self.inner.bootstrap.clone(), self.options().clone())
+    }
+
+    fn of_addresses(bootstrap: Vec<(String, u16)>, options: ClientOptions) -> Client {
         let (metadata, _) = watch::channel(Arc::new(Metadata::default()));
         let inner = Inner {
             bootstrap,
@@ -105,7 +114,7 @@ impl Client {
             refreshed_at: std::sync::Mutex::new(Instant::now()),
             turn: AtomicUsize::new(0),
         };
-        Ok(Client { inner: Arc::new(inner), preferred: None })
+        Client { inner: Arc::new(inner), preferred: None }
     }
 
     /// A clone that reads the metadata of one broker instead of rotating, as long as it can connect to that broker.

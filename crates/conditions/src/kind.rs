@@ -36,7 +36,9 @@ pub enum Line {
     Joined(&'static str),
     /// Like `Each`, but the label is also a part of the details in JSON and in the console.
     Labelled(&'static str),
-    /// No line of its own, because the report's summary shows it as this text.
+    /// Like [`Line::WARNING`], for messages that already say what to do. No line with the remedy follows.
+    Advice,
+    /// No line of its own, because the report's summary shows it as this text. Empty if only the console has the kind.
     Summary(&'static str),
 }
 
@@ -44,8 +46,10 @@ impl Line {
     pub const WARNING: Line = Line::Each("Warning");
 
     pub fn label(self) -> &'static str {
-        let (Line::Each(label) | Line::Joined(label) | Line::Labelled(label) | Line::Summary(label)) = self;
-        label
+        match self {
+            Line::Each(label) | Line::Joined(label) | Line::Labelled(label) | Line::Summary(label) => label,
+            Line::Advice => Line::WARNING.label(),
+        }
     }
 }
 
@@ -77,6 +81,11 @@ impl Kind {
             Severity::Unknown => "hidden",
             Severity::Problem | Severity::Critical => self.name,
         }
+    }
+
+    /// The command that prints the manual's section.
+    pub fn docs_command(&self) -> String {
+        format!("raftsman docs {}", self.page.replace('#', " "))
     }
 
     /// Whether this kind can cause `other`, directly or through further kinds.

@@ -7,10 +7,15 @@
 //! Reading order: `kind`, `table`, `condition`, `node`, `diagnosis`.
 
 mod condition;
+mod diagnosis;
+pub mod integrity;
 mod kind;
 mod node;
 pub mod table;
+mod wire;
 
 pub use condition::Condition;
+pub use diagnosis::{Finding, Remedy, diagnose};
 pub use kind::{Kind, Line, Severity};
 pub use node::NodeConditions;
+pub use wire::reported_by;

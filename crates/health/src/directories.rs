@@ -2,18 +2,32 @@ use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, LogDirDescription, Metadata};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{DIRECTORY_FAILED, DISK_FULL, HIDDEN};
 use raftsman_settings::node;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
-/// Log directories that have a problem.
-#[derive(Debug, Default, PartialEq, Eq)]
+/// What DescribeLogDirs shows, which Kafka and older releases serve too.
+#[derive(Debug, Default)]
 pub struct Directories {
-    pub failed: Vec<String>,
-    /// Directories with no more free space than their reserve. Produce is rejected there.
-    pub full: Vec<String>,
+    /// Directories that have failed, or that have no more free space than their reserve.
+    amiss: Vec<Condition>,
     /// How many topics in the directories the user may not describe, so that their state is unknown.
-    pub denied_topics: usize,
+    denied_topics: usize,
+}
+
+impl Directories {
+    /// Leaves out the directories of the `complete` nodes, which have reported their own conditions.
+    pub fn conditions(mut self, complete: &BTreeSet<i32>) -> Vec<Condition> {
+        self.amiss.retain(|condition| condition.node.is_none_or(|node| !complete.contains(&node.0)));
+        let count = self.denied_topics;
+        self.amiss.extend((count > 0).then(|| {
+            let message = format!("Permission denied: the check needs Describe on all topics, and lacks it on {count}");
+            Condition::new(&HIDDEN, message)
+        }));
+        self.amiss
+    }
 }
 
 /// What brokers say of their log directories. All are asked at once. A broker that does not
@@ -28,16 +42,17 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metada
         let reserve = reserve.ok().and_then(Result::ok).flatten().and_then(|bytes| bytes.parse().ok());
         (node_id, told, reserve.unwrap_or(0))
     });
-    let mut amiss = Directories::default();
+    let mut found = Directories::default();
     let mut stored = BTreeSet::new();
     for (node_id, told, reserve) in join_all(asked).await {
         for directory in told {
             stored.extend(directory.replicas.keys().map(|at| at.topic.clone()));
             let named = format!("{} of node {node_id}", directory.path);
             if directory.error != ErrorCode::None {
-                amiss.failed.push(named);
+                found.amiss.push(Condition::new(&DIRECTORY_FAILED, named).on_node(node_id));
             } else if let Some(left) = left_of_a_full_one(&directory, reserve) {
-                amiss.full.push(format!("{named} ({left} bytes left, Produce is refused)"));
+                let message = format!("{named} ({left} bytes left, Produce is refused)");
+                found.amiss.push(Condition::new(&DISK_FULL, message).on_node(node_id));
             }
         }
     }
@@ -45,12 +60,12 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metada
     let missing: Vec<&str> =
         stored.iter().map(|name| &**name).filter(|name| !visible.topics.contains_key(*name)).collect();
     if !missing.is_empty()
-        && let Ok(Ok(found)) = timeout_at(deadline, client.describe_topics(Some(&missing))).await
+        && let Ok(Ok(described)) = timeout_at(deadline, client.describe_topics(Some(&missing))).await
     {
-        let denied = found.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::TopicAuthorizationFailed);
-        amiss.denied_topics = denied.count();
+        let denied = described.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::TopicAuthorizationFailed);
+        found.denied_topics = denied.count();
     }
-    amiss
+    found
 }
 
 /// How many bytes are left in a directory, if that is no more than the broker keeps free: its

@@ -2,44 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::join_all;
-use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
+use raftsman_client::{Client, Metadata, PartitionMetadata, describe_unserved};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::UNSERVED;
 use raftsman_settings::topic;
 use raftsman_types::TopicPartition;
 use tokio::time::{Instant, timeout_at};
 
-use super::nodes::is_reachable;
+use super::reachability::Reachability;
+use super::report::partitions_where;
 
-#[derive(Debug, Default)]
-pub struct Leaders {
-    /// Partitions whose leader rejects the request or does not respond.
-    pub unserved: BTreeMap<TopicPartition, ClientError>,
-    /// Brokers whose advertised address takes no connection from this machine. That is usual in a
-    /// container, and says nothing about them.
-    pub unreachable: Vec<String>,
-}
-
-/// Asks each leader for an offset of each of its partitions.
-pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Leaders {
-    let accepted = join_all(metadata.brokers.values().map(|b| is_reachable(client, &b.host, b.port))).await;
-    let unreachable: Vec<&BrokerAddress> =
-        metadata.brokers.values().zip(accepted).filter(|(_, accepts)| !accepts).map(|(broker, _)| broker).collect();
-    let can_ask = |p: &&PartitionMetadata| p.leader.is_some_and(|id| unreachable.iter().all(|b| b.node_id != id));
+/// Asks each reachable leader for an offset of each of its partitions.
+pub async fn ask(client: &Client, metadata: &Metadata, reach: &Reachability, deadline: Instant) -> Option<Condition> {
+    let can_ask = |partition: &&PartitionMetadata| partition.leader.is_some_and(|id| reach.reaches(id));
     let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
         topic.partitions.iter().filter(can_ask).map(|p| TopicPartition { topic: name.clone(), partition: p.index })
     });
     let partitions = Vec::from_iter(partitions);
-    Leaders {
-        unserved: client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await,
-        unreachable: unreachable.iter().map(|b| format!("node {} at {}:{}", b.node_id, b.host, b.port)).collect(),
-    }
+    let unserved = client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await;
+    Some(Condition::new(&UNSERVED, describe_unserved(&unserved)?))
 }
 
 /// The partitions whose leader is not among the `responsive` brokers.
 pub fn unconfirmed(metadata: &Metadata, responsive: &BTreeSet<i32>) -> Vec<String> {
-    let all = metadata.topics.iter().flat_map(|(name, topic)| topic.partitions.iter().map(move |p| (name, p)));
-    let unconfirmed = all.filter(|(_, p)| p.leader.is_some_and(|id| !responsive.contains(&id)));
-    unconfirmed.map(|(name, p)| format!("{name}-{}", p.index)).collect()
+    partitions_where(metadata, |_, partition| partition.leader.is_some_and(|id| !responsive.contains(&id)))
 }
 
 /// `min.insync.replicas` by topic, if it can be read.
@@ -61,19 +47,19 @@ pub fn least_spare(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) 
 
 /// Under-replicated partitions that have a leader, but reject records with `acks=all`.
 pub fn below_min_in_sync(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) -> Vec<String> {
-    let mut below = Vec::new();
-    for (name, topic) in &metadata.topics {
-        let Some(least) = min_in_sync.get(&**name).and_then(|least| least.parse().ok()) else { continue };
-        let is_below = |p: &&PartitionMetadata| p.leader.is_some() && p.isr.len() < p.replicas.len().min(least);
-        below.extend(topic.partitions.iter().filter(is_below).map(|p| format!("{name}-{}", p.index)));
-    }
-    below
+    partitions_where(metadata, |name, partition| {
+        let least = min_in_sync.get(name).and_then(|least| least.parse().ok());
+        partition.leader.is_some()
+            && least.is_some_and(|least| partition.isr.len() < partition.replicas.len().min(least))
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::report::tests::topics;
+    use raftsman_client::BrokerAddress;
+
     use super::*;
+    use crate::tests::topics;
 
     #[test]
     fn replicas_above_the_minimum_are_spare() {

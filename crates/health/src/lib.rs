@@ -1,34 +1,37 @@
 //! Checks a cluster's health as a client, for `raftsman health` and for the console.
 //!
-//! `report` holds the results and prints them, `findings` evaluates them, and each other module runs one check.
+//! `node_reports` collects the conditions that the nodes know of. Each other check adds conditions that only an outside
+//! view shows. `report` diagnoses and prints them.
 //! Scripts parse the report: lines keep their form, and new ones avoid the words of the old ones.
 
-mod budgets;
 mod deletion;
 mod demotions;
 mod directories;
-mod findings;
-mod integrity;
 mod leaders;
 mod links;
 mod metadata_level;
+mod node_reports;
 mod nodes;
 mod quorum;
 mod racks;
+mod reachability;
+mod redundancy;
 mod report;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Metadata};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::HIDDEN;
 use tokio::time::{Instant, timeout_at};
 
-use deletion::Deletion;
-pub use findings::{Finding, Severity};
-pub use integrity::with_flags;
 pub use nodes::CLIENT_ID;
 use quorum::Quorum;
-pub use report::Report;
+use reachability::Reachability;
+pub use report::{Report, Strictness, is_from_metadata};
 
 /// The cluster's metadata, as one broker has it.
 pub struct View {
@@ -63,7 +66,7 @@ pub struct Check<'a> {
     pub bootstrap_servers: &'a str,
     /// Completes the commands that the report recommends.
     pub connection_flags: &'a str,
-    pub is_strict: bool,
+    pub strictness: Strictness,
 }
 
 impl<'a> Check<'a> {
@@ -78,68 +81,96 @@ impl<'a> Check<'a> {
 }
 
 async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, ClientError> {
-    let Check { server, client, bootstrap_servers, connection_flags: flags, is_strict } = check;
-    let options = client.options();
-    let deadline = Instant::now() + options.api_timeout;
+    let Check { server, client, bootstrap_servers, connection_flags: flags, strictness } = check;
+    let deadline = Instant::now() + client.options().api_timeout;
     // Brokers are probed after the quorum, so that the probe reaches a voter that has just restarted.
     let membership = async {
         let quorum = quorum::ask(server, deadline).await;
         (nodes::ask(client, &view.cluster, bootstrap_servers.split(',').collect(), &quorum).await, quorum)
     };
-    let (integrity, deletion, links, directories, leaders, (mut nodes, quorum), min_in_sync, level) = tokio::join!(
-        integrity::ask(server, client, &view.cluster, deadline, flags),
+    let brokers = async {
+        let reach = Reachability::probe(client, &view.cluster).await;
+        let (reports, unserved) = tokio::join!(
+            node_reports::ask(server, client, &view.cluster, &reach, deadline, flags),
+            leaders::ask(client, &view.topics, &reach, deadline),
+        );
+        (reports, unserved, reach)
+    };
+    let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), min_in_sync, level) = tokio::join!(
+        brokers,
         deletion::ask(server, deadline, flags),
         links::ask(server, deadline),
         directories::ask(client, &view.cluster, &view.topics, deadline),
-        leaders::ask(client, &view.topics, deadline),
         membership,
         leaders::min_in_sync(client, &view.topics, deadline),
         metadata_level::ask(server, deadline, flags),
     );
-    nodes.warnings.extend(level);
-    nodes.warnings.extend(racks::warning(&view.topics, flags));
-    // A view that shows a problem is kept, because the checks have skipped its fenced brokers.
-    let first = Report { is_stale: false, ..Report::of(&view.cluster, &view.topics) };
-    let is_quorum_silent = matches!(quorum, Quorum::Silent(_));
-    if first.is_well() && !is_quorum_silent {
-        let current = async {
-            if matches!(quorum, Quorum::Known { .. }) {
-                // The broker responds once it has caught up with the active controller.
-                server.describe_quorum().await?;
-            }
-            View::read(server).await
-        };
-        match timeout_at(deadline.max(Instant::now() + options.request_timeout), current).await {
-            Ok(Ok(current)) => *view = current,
-            // The report on the quorum explains more than this error would.
-            _ if !quorum.is_well() => {}
-            Ok(Err(error)) => return Err(error),
-            Err(_) => {
-                let what = "the server has stopped responding".to_owned();
-                return Err(ClientError::TimedOut { ms: options.api_timeout.as_millis(), what });
-            }
+    refresh(server, view, &quorum, deadline).await?;
+
+    let is_stale = view.cluster.is_stale || matches!(quorum, Quorum::Silent(_));
+    let mut report = Report::of_view(&view.cluster, &view.topics, is_stale, flags);
+    report.strictness = strictness;
+    report.conditions.extend(quorum.conditions().into_iter().chain(reach.conditions()).chain(unserved));
+    report.conditions.extend(directories.conditions(&reports.complete));
+    // A missing voter is not expected to report.
+    let is_of_missing = |it: &Condition| it.kind == &HIDDEN && it.node.is_some_and(|node| quorum.is_missing(node.0));
+    reports.checked.conditions.retain(|condition| !is_of_missing(condition));
+    for checked in [reports.checked, deletion, links, nodes.checked] {
+        report.conditions.extend(checked.conditions);
+        report.notes.extend(checked.notes);
+    }
+    report.conditions.extend(nodes.shared_loopback.into_iter().filter(|_| strictness.fails_on_unknown));
+    report.conditions.extend(level.into_iter().chain(racks::warning(&view.topics, flags)));
+    report.conditions.extend(redundancy::single_replicas(&view.cluster, &view.topics, flags));
+    if let Some(min_in_sync) = &min_in_sync {
+        report.add_below_min_in_sync(&leaders::below_min_in_sync(&view.topics, min_in_sync));
+        report.conditions.extend(redundancy::low_min_in_sync(&view.topics, min_in_sync, flags));
+        report.spare_replicas = leaders::least_spare(&view.topics, min_in_sync);
+    }
+    if is_stale {
+        report.unconfirmed = leaders::unconfirmed(&view.topics, &nodes.responsive);
+    }
+    report.responsive = nodes.responsive;
+    report.quorum = Some(quorum);
+    Ok(report)
+}
+
+/// The result of one check.
+#[derive(Debug, Default)]
+struct Checked {
+    conditions: Vec<Condition>,
+    /// Lines that inform, and report no problem.
+    notes: Vec<String>,
+}
+
+impl From<Condition> for Checked {
+    fn from(condition: Condition) -> Checked {
+        Checked { conditions: vec![condition], notes: Vec::new() }
+    }
+}
+
+/// Reads the view again. A view that shows a problem is kept, because the checks have skipped its fenced brokers.
+async fn refresh(server: &Client, view: &mut View, quorum: &Quorum, deadline: Instant) -> Result<(), ClientError> {
+    if !Report::of_view(&view.cluster, &view.topics, false, "").is_well() || matches!(quorum, Quorum::Silent(_)) {
+        return Ok(());
+    }
+    let current = async {
+        if matches!(quorum, Quorum::Known { .. }) {
+            // The broker responds once it has caught up with the active controller.
+            server.describe_quorum().await?;
+        }
+        View::read(server).await
+    };
+    let options = server.options();
+    match timeout_at(deadline.max(Instant::now() + options.request_timeout), current).await {
+        Ok(Ok(current)) => *view = current,
+        // The report on the quorum explains more than this error would.
+        _ if !quorum.is_well() => {}
+        Ok(Err(error)) => return Err(error),
+        Err(_) => {
+            let what = "the server has stopped responding".to_owned();
+            return Err(ClientError::TimedOut { ms: options.api_timeout.as_millis(), what });
         }
     }
-    let is_stale = view.cluster.is_stale || is_quorum_silent;
-    Ok(Report {
-        is_stale,
-        unconfirmed: if is_stale { leaders::unconfirmed(&view.topics, &nodes.responsive) } else { Vec::new() },
-        maintenance: view.cluster.nodes_in_maintenance.iter().map(|id| demotions::maintenance(*id, flags)).collect(),
-        // A quorum that does not work explains why the state is unknown.
-        deletion: deletion.unwrap_or_else(|unknown| Deletion {
-            problems: Vec::from_iter(quorum.is_well().then_some(unknown)),
-            unsupported: None,
-        }),
-        directories,
-        integrity,
-        leaders,
-        links,
-        nodes,
-        is_strict,
-        quorum: Some(quorum),
-        below_min_in_sync: min_in_sync.iter().flat_map(|it| leaders::below_min_in_sync(&view.topics, it)).collect(),
-        spare_replicas: min_in_sync.and_then(|least| leaders::least_spare(&view.topics, &least)),
-        warning: report::internal_topics_warning(&view.cluster, &view.topics, flags),
-        ..Report::of(&view.cluster, &view.topics)
-    })
+    Ok(())
 }

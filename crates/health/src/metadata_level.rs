@@ -1,6 +1,8 @@
 //! Warns of an upgrade that is not finalized. That never fails the check, because a rolling upgrade waits for it.
 
 use raftsman_client::Client;
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::METADATA_LEVEL;
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use tokio::time::{Instant, timeout_at};
 
@@ -15,23 +17,24 @@ const FEATURES: [&str; 6] = [
     "groups from an identity provider",
 ];
 
-pub async fn ask(server: &Client, deadline: Instant, connection_flags: &str) -> Option<String> {
+pub async fn ask(server: &Client, deadline: Instant, connection_flags: &str) -> Option<Condition> {
     let reason = match timeout_at(deadline, server.describe_features()).await {
         Ok(Ok(it)) => return warning(it.features.get(RAFTSMAN_METADATA_VERSION)?.finalized, connection_flags),
         Ok(Err(error)) => error.to_string(),
         Err(_) => "the server did not respond in time".to_owned(),
     };
-    Some(format!("Warning: cannot tell whether the metadata level is finalized: {reason}"))
+    Some(Condition::new(&METADATA_LEVEL, format!("cannot tell whether the metadata level is finalized: {reason}")))
 }
 
-fn warning(level: i16, connection_flags: &str) -> Option<String> {
+fn warning(level: i16, connection_flags: &str) -> Option<Condition> {
     let off = FEATURES.get(usize::try_from(level).unwrap_or(0)..).filter(|off| !off.is_empty())?.join(", ");
     let latest = FEATURES.len();
-    Some(format!(
-        "Warning: metadata level {latest} is not finalized. At level {level}, these features are off: {off}. Once all \
+    let message = format!(
+        "metadata level {latest} is not finalized. At level {level}, these features are off: {off}. Once all \
          nodes are upgraded and you need no rollback, run: raftsman kafka-features {connection_flags} upgrade \
          --feature {RAFTSMAN_METADATA_VERSION}={latest}"
-    ))
+    );
+    Some(Condition::new(&METADATA_LEVEL, message))
 }
 
 #[cfg(test)]
@@ -40,14 +43,14 @@ mod tests {
 
     use super::*;
     use crate::Report;
-    use crate::report::tests::{cluster, topics};
+    use crate::tests::{STRICT, cluster, topics};
 
     #[test]
     fn every_level_below_the_latest_is_only_a_warning_even_in_a_strict_check() {
         let (cluster, latest) = (cluster(false, Some(1)), *levels(SUPPORTED, RAFTSMAN_METADATA_VERSION).end());
         for level in 0..=latest + 1 {
-            let mut report = Report { is_strict: true, ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
-            report.nodes.warnings.extend(warning(level, "--bootstrap-server h:9092"));
+            let mut report = Report { strictness: STRICT, ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
+            report.conditions.extend(warning(level, "--bootstrap-server h:9092"));
             let text = report.lines(&cluster).join("\n");
             let remedy = format!("h:9092 upgrade --feature raftsman.metadata.version={latest}\n");
             assert_eq!((text.contains(&remedy), report.findings().len() == 1), (level < latest, level < latest));

@@ -4,25 +4,28 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, NodeDescription};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{
+    DIFFERENT_CLUSTER, GROUPS_CLAIM, LISTENERS_UNKNOWN, OPEN_LISTENER, UNRESPONSIVE, WRONG_ADDRESS,
+};
 use raftsman_config::Endpoint;
-use raftsman_net::{Security, connect, join_host_port};
+use raftsman_net::join_host_port;
 use raftsman_settings::node;
 use raftsman_types::{ErrorCode, listed};
 use tokio::time::timeout;
 
+use super::Checked;
 use super::quorum::Quorum;
+use super::reachability::is_reachable;
 
 pub const CLIENT_ID: &str = "raftsman-health";
 
-/// The report's lines about addresses and listeners.
 #[derive(Debug, Default)]
 pub struct Nodes {
-    /// Addresses that do not lead to the expected broker or cluster.
-    pub problems: Vec<String>,
+    pub checked: Checked,
     /// Loopback addresses that several brokers advertise on listeners that this check does not use.
     /// Each machine has its own loopback interface, so local tools can use such a listener.
-    pub shared_loopback: Vec<String>,
-    pub warnings: Vec<String>,
+    pub shared_loopback: Vec<Condition>,
     /// The brokers that have responded to this check at their advertised addresses.
     pub responsive: BTreeSet<i32>,
 }
@@ -50,13 +53,13 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
     let (of_brokers, of_others) =
         tokio::join!(join_all(brokers().map(|broker| probe(client, cluster, broker))), join_all(others));
     let mut addresses: Vec<_> = cluster.brokers.iter().map(|broker| (broker.node_id, address_of(broker))).collect();
-    let (mut loopback, mut problems, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut loopback, mut conditions) = (Vec::new(), Vec::new());
     if of_brokers.iter().flatten().flatten().any(|listeners| listeners.is_denied) {
-        warnings.push(
-            "Warning: listeners without authentication may be missing from this report: the user needs \
-             DescribeConfigs on the cluster"
-                .to_owned(),
-        );
+        conditions.push(Condition::new(
+            &LISTENERS_UNKNOWN,
+            "listeners without authentication may be missing from this report: the user needs DescribeConfigs on the \
+             cluster",
+        ));
     }
     let mut responsive = BTreeSet::new();
     let mut claims = Vec::new();
@@ -70,41 +73,33 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
                     let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
                     list.push((id, join_host_port(&entry.host, entry.port)));
                 }
-                warnings.extend((!unauthenticated.is_empty()).then(|| {
-                    format!("Warning: node {id} requires authentication, but not on these listeners: {unauthenticated}")
+                conditions.extend((!unauthenticated.is_empty()).then(|| {
+                    let message =
+                        format!("node {id} requires authentication, but not on these listeners: {unauthenticated}");
+                    Condition::new(&OPEN_LISTENER, message).on_node(id)
                 }));
             }
-            Err(problem) => problems.push(problem),
+            Err(problem) => conditions.push(problem.on_node(id)),
         }
     }
-    warnings.extend(groups_warning(&claims));
+    conditions.extend(groups_warning(&claims));
     let shared = shared_addresses(&addresses);
     let shared_loopback = shared_addresses(&loopback).into_iter().filter(|line| !shared.contains(line)).collect();
-    Nodes {
-        problems: [shared, problems, of_others.into_iter().flatten().collect()].concat(),
-        shared_loopback,
-        warnings,
-        responsive,
-    }
+    conditions.extend(shared.into_iter().chain(of_others.into_iter().flatten()));
+    Nodes { checked: Checked { conditions, notes: Vec::new() }, shared_loopback, responsive }
 }
 
 /// Warns if only some brokers have a groups claim.
-fn groups_warning(claims: &[(i32, bool)]) -> Option<String> {
+fn groups_warning(claims: &[(i32, bool)]) -> Option<Condition> {
     let without = Vec::from_iter(claims.iter().filter(|(_, has_claim)| !has_claim).map(|(id, _)| id));
     (!without.is_empty() && without.len() < claims.len()).then(|| {
-        format!(
-            "Warning: a group's DENY may have no effect on these brokers: {}. Set {} on all nodes, with release 0.5.0 \
-             or later",
+        let message = format!(
+            "a group's DENY may have no effect on these brokers: {}. Set {} on all nodes, with release 0.5.0 or later",
             listed(&without, 10),
             node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME
-        )
+        );
+        Condition::new(&GROUPS_CLAIM, message)
     })
-}
-
-/// Whether the address accepts a TCP connection from this machine.
-pub async fn is_reachable(client: &Client, host: &str, port: u16) -> bool {
-    let connected = connect(host, port, &Security::Plaintext);
-    timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
 }
 
 /// Returns a problem, or else the broker's listeners. Returns `None` if the broker itself was not reached.
@@ -112,14 +107,14 @@ async fn probe(
     client: &Client,
     cluster: &ClusterDescription,
     broker: &NodeDescription,
-) -> Result<Option<Listeners>, String> {
+) -> Result<Option<Listeners>, Condition> {
     let (id, address, options) = (broker.node_id, address_of(broker), client.options());
-    if !is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await {
+    if !is_reachable(client, broker).await {
         return Ok(None);
     }
     // A restarted broker is unfenced in the metadata until it registers again, but serves no requests.
     let Some(found) = cluster_id(&address, options.clone()).await else {
-        return Err(format!("Unresponsive: node {id} at {address}"));
+        return Err(Condition::new(&UNRESPONSIVE, format!("node {id} at {address}")));
     };
     if let Some(problem) = other_cluster(&address, &found, cluster) {
         return Err(problem);
@@ -144,7 +139,10 @@ async fn probe(
         Ok(Err(error))
             if matches!(error, ClientError::WrongNode { .. }) || error.code() == Some(ErrorCode::InvalidRequest) =>
         {
-            Err(format!("Wrong advertised.listeners: node {id} advertises {address}, where another broker responds"))
+            Err(Condition::new(
+                &WRONG_ADDRESS,
+                format!("node {id} advertises {address}, where another broker responds"),
+            ))
         }
         _ => Ok(None),
     }
@@ -163,21 +161,22 @@ async fn cluster_id(address: &str, options: ClientOptions) -> Option<String> {
     metadata.cluster_id.clone().filter(|_| !metadata.brokers.is_empty())
 }
 
-fn other_cluster(address: &str, found: &str, cluster: &ClusterDescription) -> Option<String> {
-    (found != cluster.cluster_id).then(|| format!("Different cluster ID: {address} belongs to cluster {found}"))
+fn other_cluster(address: &str, found: &str, cluster: &ClusterDescription) -> Option<Condition> {
+    (found != cluster.cluster_id)
+        .then(|| Condition::new(&DIFFERENT_CLUSTER, format!("{address} belongs to cluster {found}")))
 }
 
 fn address_of(broker: &NodeDescription) -> String {
     join_host_port(&broker.host, broker.port.try_into().unwrap_or(0))
 }
 
-fn shared_addresses(addresses: &[(i32, String)]) -> Vec<String> {
+fn shared_addresses(addresses: &[(i32, String)]) -> Vec<Condition> {
     let mut by_address = BTreeMap::<String, BTreeSet<i32>>::new();
     for (id, address) in addresses {
         by_address.entry(address.to_ascii_lowercase()).or_default().insert(*id);
     }
     let shared = by_address.iter().filter(|(_, ids)| ids.len() > 1);
-    shared.map(|(at, ids)| format!("Wrong advertised.listeners: nodes {} share {at}", listed(ids, 10))).collect()
+    shared.map(|(at, ids)| Condition::new(&WRONG_ADDRESS, format!("nodes {} share {at}", listed(ids, 10)))).collect()
 }
 
 #[cfg(test)]
@@ -191,6 +190,6 @@ mod tests {
         let addresses = |(id, all)| explicit_entries(all).map(move |it| (id, join_host_port(&it.host, it.port)));
         let addresses: Vec<_> = brokers.into_iter().flat_map(addresses).collect();
         let shared = shared_addresses(&addresses);
-        assert!(matches!(&shared[..], [only] if only.ends_with("share edge:5")), "{shared:?}");
+        assert!(matches!(&shared[..], [only] if only.message.ends_with("share edge:5")), "{shared:?}");
     }
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, QuorumDescription};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{HIDDEN, QUORUM_LOST, VOTER_MISSING};
 use raftsman_net::join_host_port;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
@@ -34,6 +36,20 @@ impl Quorum {
             Quorum::Known { missing, .. } => missing.is_empty(),
             Quorum::Denied(_) | Quorum::Unsupported(_) => true,
             Quorum::Silent(_) => false,
+        }
+    }
+
+    pub fn conditions(&self) -> Vec<Condition> {
+        match self {
+            Quorum::Known { missing, .. } => {
+                missing.iter().map(|(id, _)| Condition::new(&VOTER_MISSING, self.line()).on_node(*id)).collect()
+            }
+            Quorum::Denied(_) => {
+                let message = "Permission denied: the check needs Describe on the cluster, except with --server-only";
+                vec![Condition::new(&HIDDEN, message)]
+            }
+            Quorum::Unsupported(_) => Vec::new(),
+            Quorum::Silent(_) => vec![Condition::new(&QUORUM_LOST, self.line())],
         }
     }
 

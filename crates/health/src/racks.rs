@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{Metadata, PartitionMetadata};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::SHARED_RACK;
 use raftsman_types::listed;
 
 /// As in `raftsman balance`, racks apply only if every broker has one. The rack of a fenced broker is unknown, and is
 /// taken for a separate one.
-pub fn warning(topics: &Metadata, connection_flags: &str) -> Option<String> {
+pub fn warning(topics: &Metadata, connection_flags: &str) -> Option<Condition> {
     let racks = topics.brokers.values().map(|broker| Some((broker.node_id, broker.rack.as_deref()?)));
     let racks: BTreeMap<i32, &str> = racks.collect::<Option<_>>()?;
     let available = BTreeSet::from_iter(racks.values()).len();
@@ -19,11 +21,12 @@ pub fn warning(topics: &Metadata, connection_flags: &str) -> Option<String> {
         topic.partitions.iter().filter(shares_rack).map(move |partition| format!("{name}-{}", partition.index))
     }));
     (!names.is_empty()).then(|| {
-        format!(
-            "Warning: replicas of {} share a rack, although another rack has none of them. To separate them, run: \
+        let message = format!(
+            "replicas of {} share a rack, although another rack has none of them. To separate them, run: \
              raftsman balance {connection_flags} --execute",
             listed(&names, 10)
-        )
+        );
+        Condition::new(&SHARED_RACK, message)
     })
 }
 
@@ -32,7 +35,7 @@ mod tests {
     use raftsman_client::BrokerAddress;
 
     use super::*;
-    use crate::report::tests::topics;
+    use crate::tests::topics;
 
     #[test]
     fn only_an_avoidable_shared_rack_is_reported() {
@@ -43,7 +46,7 @@ mod tests {
             };
             let brokers = racks.chars().zip(1..).map(broker).collect();
             let line = warning(&Metadata { brokers, ..topics(Some(1), &[1, 2]) }, "");
-            assert_eq!(line.map(|line| line.contains("t-0")), is_reported.then_some(true), "{racks}");
+            assert_eq!(line.map(|line| line.message.contains("t-0")), is_reported.then_some(true), "{racks}");
         }
     }
 }

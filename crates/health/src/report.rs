@@ -1,16 +1,38 @@
-use raftsman_client::{ClusterDescription, Metadata, NodeDescription, describe_unserved};
-use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
+use std::collections::BTreeSet;
+
+use raftsman_client::{ClusterDescription, Metadata, NodeDescription, PartitionMetadata};
+use raftsman_conditions::table::{
+    BROKEN_LINK, BROKER_DOWN, DEMOTED, DISK_HUNG, HIDDEN, MAINTENANCE, NO_CONTROLLER, OFFLINE, STALE_METADATA,
+    UNDER_MIN_ISR, UNDER_REPLICATED, UNSERVED, VOTER_MISSING,
+};
+use raftsman_conditions::{Condition, Finding, Kind, Line, Remedy, Severity, diagnose};
 use raftsman_types::listed;
 
-use super::deletion::Deletion;
 use super::demotions;
-use super::directories::Directories;
-use super::findings::{STALE, Severity};
-use super::integrity::Integrity;
-use super::leaders::Leaders;
-use super::links::Links;
-use super::nodes::Nodes;
 use super::quorum::Quorum;
+
+const MAX_NAMES: usize = 10;
+
+const STALE: &str = "the server has no contact with an active controller, so nodes may have failed unnoticed. Start \
+                     the stopped controllers, repair the network, or ask another node";
+
+/// What fails the check, apart from problems.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Strictness {
+    /// Parts of the cluster that were not checked, and shared loopback addresses.
+    pub fails_on_unknown: bool,
+    pub fails_on_warnings: bool,
+}
+
+impl Strictness {
+    fn fails(self, severity: Severity) -> bool {
+        match severity {
+            Severity::Warning => self.fails_on_warnings,
+            Severity::Unknown => self.fails_on_unknown,
+            Severity::Problem | Severity::Critical => true,
+        }
+    }
+}
 
 /// What there is to say about a cluster.
 #[derive(Debug)]
@@ -18,87 +40,120 @@ pub struct Report {
     pub partitions: usize,
     pub leaderless: Vec<String>,
     pub under_replicated: Vec<String>,
-    pub below_min_in_sync: Vec<String>,
-    pub fenced: Vec<i32>,
-    /// The lines about demoted brokers.
-    pub demotions: Vec<String>,
-    /// The lines about brokers that cannot connect to each other.
-    pub broken_links: Vec<String>,
-    /// A line for each node in maintenance. Maintenance does not fail the check.
-    pub maintenance: Vec<String>,
     /// Whether no active controller confirms the metadata that this report is based on.
     pub is_stale: bool,
-    /// Partitions whose leader in stale metadata has not responded.
-    pub unconfirmed: Vec<String>,
     pub has_controller: bool,
-    pub directories: Directories,
-    pub integrity: Integrity,
-    pub leaders: Leaders,
-    pub links: Links,
-    pub nodes: Nodes,
-    /// Whether unreachable brokers, hidden parts of the cluster and shared loopback addresses fail the check.
-    pub is_strict: bool,
-    pub deletion: Deletion,
-    /// Advice that does not fail the check.
-    pub warning: Option<String>,
+    pub conditions: Vec<Condition>,
+    pub(crate) below_min_in_sync: usize,
+    pub(crate) notes: Vec<String>,
+    /// Partitions whose leader in stale metadata has not responded.
+    pub(crate) unconfirmed: Vec<String>,
+    /// The brokers that have responded to this check at their advertised addresses.
+    pub(crate) responsive: BTreeSet<i32>,
+    pub(crate) strictness: Strictness,
     /// `None` if it was not asked for.
-    pub quorum: Option<Quorum>,
+    pub(crate) quorum: Option<Quorum>,
     /// How many brokers may fail, if that is known.
-    pub spare_replicas: Option<usize>,
+    pub(crate) spare_replicas: Option<usize>,
+}
+
+/// Whether the metadata alone shows this kind, so that [`Report::of`] has it too.
+pub fn is_from_metadata(kind: &Kind) -> bool {
+    [&STALE_METADATA, &NO_CONTROLLER, &BROKER_DOWN, &BROKEN_LINK, &DEMOTED, &OFFLINE, &UNDER_REPLICATED, &MAINTENANCE]
+        .contains(&kind)
+}
+
+/// The names of the matching partitions. Lines name only the first ones, and those of applications say more.
+pub(crate) fn partitions_where(topics: &Metadata, matches: impl Fn(&str, &PartitionMetadata) -> bool) -> Vec<String> {
+    let all = topics.topics.iter().flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (&**name, it)));
+    let mut matching = Vec::from_iter(all.filter(|(name, partition)| matches(name, partition)));
+    matching.sort_unstable_by_key(|(name, partition)| (name.starts_with("__"), *name, partition.index));
+    matching.into_iter().map(|(name, partition)| format!("{name}-{}", partition.index)).collect()
+}
+
+fn about_partitions(kind: &'static Kind, partitions: &[String]) -> Option<Condition> {
+    (!partitions.is_empty()).then(|| Condition::new(kind, listed(partitions, MAX_NAMES)))
 }
 
 impl Report {
+    /// What the metadata alone shows.
     pub fn of(cluster: &ClusterDescription, topics: &Metadata) -> Report {
-        let mut all: Vec<_> =
-            topics.topics.iter().flat_map(|(n, t)| t.partitions.iter().map(move |p| (n, p))).collect();
-        // Lines name only the first partitions, and those of applications say more.
-        all.sort_unstable_by_key(|(name, partition)| (name.starts_with("__"), *name, partition.index));
-        let named =
-            |(name, p): &(&std::sync::Arc<str>, &raftsman_client::PartitionMetadata)| format!("{name}-{}", p.index);
+        Report::of_view(cluster, topics, cluster.is_stale, "")
+    }
+
+    pub(crate) fn of_view(cluster: &ClusterDescription, topics: &Metadata, is_stale: bool, flags: &str) -> Report {
+        let leaderless = partitions_where(topics, |_, partition| partition.leader.is_none());
+        let under_replicated = partitions_where(topics, |_, partition| partition.isr.len() < partition.replicas.len());
+        let mut conditions = demotions::conditions(cluster, topics, flags);
+        conditions.extend(is_stale.then(|| Condition::new(&STALE_METADATA, STALE)));
+        if cluster.controller_id.is_none() {
+            conditions.push(Condition::new(&NO_CONTROLLER, "Leaders cannot change. Start the missing controllers"));
+        }
+        let fenced = cluster.brokers.iter().filter(|broker| broker.is_fenced);
+        let down = Condition::new(&BROKER_DOWN, "A broker is fenced until it runs and reaches the controllers");
+        conditions.extend(fenced.map(|broker| down.clone().on_node(broker.node_id)));
+        conditions.extend(about_partitions(&OFFLINE, &leaderless));
+        conditions.extend(about_partitions(&UNDER_REPLICATED, &under_replicated));
         Report {
-            partitions: all.len(),
-            leaderless: all.iter().filter(|(_, p)| p.leader.is_none()).map(named).collect(),
-            under_replicated: all.iter().filter(|(_, p)| p.isr.len() < p.replicas.len()).map(named).collect(),
-            below_min_in_sync: Vec::new(),
-            fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
-            demotions: demotions::lines(cluster, topics),
-            broken_links: demotions::broken_links(cluster),
-            maintenance: cluster.nodes_in_maintenance.iter().map(|id| demotions::maintenance(*id, "")).collect(),
-            is_stale: cluster.is_stale,
+            partitions: topics.topics.values().map(|topic| topic.partitions.len()).sum(),
+            leaderless,
+            under_replicated,
+            is_stale,
+            has_controller: cluster.controller_id.is_some(),
+            conditions,
+            below_min_in_sync: 0,
+            notes: Vec::new(),
             unconfirmed: Vec::new(),
-            directories: Directories::default(),
-            integrity: Integrity::default(),
-            leaders: Leaders::default(),
-            links: Links::default(),
-            nodes: Nodes::default(),
-            is_strict: false,
-            deletion: Deletion::default(),
-            warning: None,
+            responsive: BTreeSet::new(),
+            strictness: Strictness::default(),
             quorum: None,
             spare_replicas: None,
-            has_controller: cluster.controller_id.is_some(),
         }
     }
 
-    pub fn is_well(&self) -> bool {
-        let is_complete =
-            self.hidden().is_empty() && self.leaders.unreachable.is_empty() && self.nodes.shared_loopback.is_empty();
-        (is_complete || !self.is_strict) && self.findings().iter().all(|finding| finding.severity < Severity::Problem)
+    pub(crate) fn add_below_min_in_sync(&mut self, partitions: &[String]) {
+        self.below_min_in_sync = partitions.len();
+        self.conditions.extend(about_partitions(&UNDER_MIN_ISR, partitions));
     }
 
-    /// A line for each part of the cluster that the user may not describe, or the server cannot.
-    pub(crate) fn hidden(&self) -> Vec<String> {
-        let topics = self.directories.denied_topics;
-        let topics = (topics > 0).then(|| format!("all topics, and lacks it on {topics}"));
-        let is_denied = matches!(self.quorum, Some(Quorum::Denied(_)));
-        let cluster = is_denied.then(|| "the cluster, except with --server-only".to_owned());
-        topics
-            .into_iter()
-            .chain(cluster)
-            .map(|it| format!("Permission denied: the check needs Describe on {it}"))
-            .chain(self.deletion.unsupported.clone())
-            .chain(self.integrity.hidden.iter().cloned())
-            .collect()
+    pub fn is_well(&self) -> bool {
+        !self.conditions.iter().any(|condition| self.strictness.fails(condition.kind.severity))
+    }
+
+    fn has(&self, kind: &Kind) -> bool {
+        self.conditions.iter().any(|condition| condition.kind == kind)
+    }
+
+    /// The cause comes first.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut findings = diagnose(&self.conditions);
+        for finding in &mut findings {
+            finding.title = self.title(finding);
+        }
+        findings
+    }
+
+    /// Titles are the console's headline, so the most common ones have figures.
+    fn title(&self, finding: &Finding) -> String {
+        let partitions = |count: usize, state: &str| match count {
+            1 => format!("1 partition is {state}"),
+            count => format!("{count} partitions are {state}"),
+        };
+        match finding.kind {
+            kind if kind == &BROKER_DOWN => {
+                match &Vec::from_iter(BTreeSet::from_iter(finding.conditions.iter().filter_map(|it| it.node)))[..] {
+                    [id] => format!("Broker {id} is down"),
+                    ids => format!("Brokers {} are down", listed(ids, MAX_NAMES)),
+                }
+            }
+            kind if kind == &OFFLINE => partitions(self.leaderless.len(), "offline"),
+            kind if kind == &UNDER_REPLICATED => partitions(self.under_replicated.len(), "under-replicated"),
+            kind if kind == &UNDER_MIN_ISR => partitions(self.below_min_in_sync, "rejecting writes with acks=all"),
+            kind if kind == &VOTER_MISSING && self.quorum.as_ref().and_then(Quorum::spare_voters) == Some(0) => {
+                "The quorum survives no further failure".to_owned()
+            }
+            _ => finding.title.clone(),
+        }
     }
 
     /// How many more nodes may fail, whichever they are, without an outage.
@@ -109,8 +164,8 @@ impl Report {
     }
 
     fn spare_brokers(&self) -> Option<usize> {
-        let is_serving = self.leaderless.is_empty() && self.leaders.unserved.is_empty();
-        let is_isr_reliable = !self.is_stale && self.broken_links.is_empty();
+        let is_serving = self.leaderless.is_empty() && !self.has(&UNSERVED) && !self.has(&DISK_HUNG);
+        let is_isr_reliable = !self.is_stale && !self.has(&BROKEN_LINK);
         if is_serving { self.spare_replicas.filter(|spare| *spare == 0 || is_isr_reliable) } else { Some(0) }
     }
 
@@ -125,13 +180,14 @@ impl Report {
         let is_doubtful = self.is_stale || self.quorum.as_ref().is_some_and(|it| it.is_missing(broker.node_id));
         if broker.is_fenced {
             "fenced"
-        } else if is_doubtful && !self.nodes.responsive.contains(&broker.node_id) {
+        } else if is_doubtful && !self.responsive.contains(&broker.node_id) {
             "unknown"
         } else {
             "up"
         }
     }
 
+    /// The whole report, with the verdict on its last line.
     pub fn lines(&self, cluster: &ClusterDescription) -> Vec<String> {
         let mut lines = self.details(cluster);
         lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
@@ -140,6 +196,36 @@ impl Report {
 
     /// The lines before the verdict.
     pub fn details(&self, cluster: &ClusterDescription) -> Vec<String> {
+        let mut lines = self.summary(cluster);
+        let findings = self.findings();
+        lines.extend(findings.iter().flat_map(|finding| self.lines_of(finding)));
+        if !self.unconfirmed.is_empty() {
+            lines.push(format!("Leader unconfirmed: {}", listed(&self.unconfirmed, MAX_NAMES)));
+        }
+        lines.extend(self.notes.iter().cloned());
+        if let Some(quorum) = &self.quorum {
+            lines.extend([quorum.line(), self.survival(quorum)]);
+        }
+        for finding in findings.iter().filter(|finding| self.strictness.fails(finding.kind.severity)) {
+            lines.extend(finding.remedies().into_iter().map(|remedy| match remedy {
+                Remedy::General(text) => format!("Remedy: {}. {text}", finding.title),
+                Remedy::Specific(text) => format!("Remedy: {text}"),
+            }));
+        }
+        // Nodes and clients choose parts of these lines.
+        lines.into_iter().map(|line| line.replace(|sign: char| sign.is_control() && sign != '\t', "?")).collect()
+    }
+
+    fn lines_of(&self, finding: &Finding) -> Vec<String> {
+        let fails = self.strictness.fails(finding.kind.severity);
+        let mut lines = if finding.kind == &HIDDEN && fails { finding.details() } else { finding.lines() };
+        if finding.kind.severity == Severity::Warning && finding.kind.line == Line::WARNING && !fails {
+            lines.extend(finding.remedy().map(|remedy| format!("Advice: {remedy}")));
+        }
+        lines
+    }
+
+    fn summary(&self, cluster: &ClusterDescription) -> Vec<String> {
         let controller = match cluster.controller_id {
             None => "none".to_owned(),
             Some(_) if self.is_stale => "unknown".to_owned(),
@@ -163,218 +249,6 @@ impl Report {
             self.under_replicated.len(),
             self.leaderless.len()
         ));
-        for (what, named) in [
-            ("Failed directories", &self.directories.failed),
-            ("Full directories", &self.directories.full),
-            ("Under-replicated", &self.under_replicated),
-            ("Below min.insync.replicas", &self.below_min_in_sync),
-            ("Without leader", &self.leaderless),
-            ("Leader unconfirmed", &self.unconfirmed),
-        ] {
-            if !named.is_empty() {
-                lines.push(format!("{what}: {}", listed(named, 10)));
-            }
-        }
-        lines.extend(self.is_stale.then(|| STALE.to_owned()));
-        lines.extend(self.broken_links.iter().chain(&self.demotions).chain(&self.maintenance).cloned());
-        match self.is_strict {
-            true => lines.extend(self.hidden().into_iter().chain(self.nodes.shared_loopback.iter().cloned())),
-            false => lines.extend(self.hidden().iter().map(|line| format!("Warning: {line}"))),
-        }
-        lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
-        if !self.leaders.unreachable.is_empty() {
-            lines.push(format!("Not checked, unreachable from here: {}", listed(&self.leaders.unreachable, 10)));
-        }
-        lines.extend(self.nodes.problems.iter().chain(&self.deletion.problems).chain(&self.warning).cloned());
-        lines.extend(self.integrity.problems.iter().chain(&self.integrity.notes).cloned());
-        lines.extend(self.nodes.warnings.iter().cloned());
-        lines.extend(self.links.summaries.iter().chain(&self.links.errors).cloned());
-        if let Some(quorum) = &self.quorum {
-            lines.extend([quorum.line(), self.survival(quorum)]);
-        }
         lines
-    }
-}
-
-/// Internal topics keep the replication factor that they were created with when a cluster grows.
-pub fn internal_topics_warning(
-    cluster: &ClusterDescription,
-    topics: &Metadata,
-    connection_flags: &str,
-) -> Option<String> {
-    let internal = topics.topics.iter().filter(|(name, topic)| topic.is_internal || ***name == *SCHEMAS_TOPIC);
-    let unreplicated = internal.filter(|(_, topic)| topic.partitions.iter().any(|p| p.replicas.len() == 1));
-    let names = unreplicated.map(|(name, _)| &**name).collect::<Vec<_>>().join(",");
-    let factor = cluster.brokers.len().min(3);
-    (factor > 1 && !names.is_empty()).then(|| {
-        format!(
-            "Warning: internal topics have one replica, so they depend on a single broker. To add replicas, run: \
-             raftsman balance {connection_flags} --min-replication-factor {factor} --only-topics {names} --execute"
-        )
-    })
-}
-
-#[cfg(test)]
-pub(super) mod tests {
-    use std::sync::Arc;
-
-    use raftsman_client::{ClientError, PartitionMetadata, TopicMetadata};
-    use raftsman_types::{ErrorCode, TopicId, TopicPartition};
-
-    use super::*;
-
-    pub fn cluster(fenced: bool, controller: Option<i32>) -> ClusterDescription {
-        let broker = |node_id, is_fenced| NodeDescription {
-            node_id,
-            host: "h".to_owned(),
-            port: 9092,
-            is_fenced,
-            ..Default::default()
-        };
-        ClusterDescription {
-            cluster_id: "c".to_owned(),
-            controller_id: controller,
-            brokers: vec![broker(2, fenced), broker(1, false)],
-            ..Default::default()
-        }
-    }
-
-    pub fn topics(leader: Option<i32>, isr: &[i32]) -> Metadata {
-        let partition = PartitionMetadata {
-            index: 0,
-            error: ErrorCode::None,
-            leader,
-            leader_epoch: 0,
-            replicas: vec![1, 2],
-            isr: isr.to_vec(),
-            offline: Vec::new(),
-        };
-        let topic = TopicMetadata {
-            error: ErrorCode::None,
-            id: TopicId::ZERO,
-            is_internal: false,
-            partitions: vec![partition],
-        };
-        Metadata { topics: [(Arc::from("t"), topic)].into(), ..Metadata::default() }
-    }
-
-    #[test]
-    fn anything_amiss_is_not_ok() {
-        assert!(Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1, 2])).is_well());
-        for (cluster, topics) in [
-            (cluster(true, Some(1)), topics(Some(1), &[1, 2])),
-            (cluster(false, None), topics(Some(1), &[1, 2])),
-            (cluster(false, Some(1)), topics(Some(1), &[1])),
-            (cluster(false, Some(1)), topics(None, &[1, 2])),
-        ] {
-            let report = Report::of(&cluster, &topics);
-            assert!(!report.is_well());
-            assert_eq!(report.lines(&cluster).last().unwrap(), "NOT OK");
-        }
-    }
-
-    #[test]
-    fn failed_and_full_directories_are_named() {
-        let cluster = cluster(false, Some(1));
-        let directories = Directories { failed: vec!["/b of node 2".to_owned()], ..Directories::default() };
-        let report = Report { directories, ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
-        let lines = report.lines(&cluster);
-        assert!(lines.contains(&"Failed directories: /b of node 2".to_owned()), "{lines:?}");
-        assert_eq!(lines.last().unwrap(), "NOT OK");
-        let directories =
-            Directories { full: vec!["/a of node 1 (7 bytes left)".to_owned()], ..Directories::default() };
-        let lines = Report { directories, ..report }.lines(&cluster);
-        assert!(lines.contains(&"Full directories: /a of node 1 (7 bytes left)".to_owned()), "{lines:?}");
-        assert_eq!(lines.last().unwrap(), "NOT OK");
-    }
-
-    #[test]
-    fn a_leader_that_does_not_serve_is_not_ok() {
-        let cluster = cluster(false, Some(1));
-        let quorum = Some(Quorum::Known { voters: 3, leader: 1, missing: Vec::new() });
-        let mut report = Report { quorum, spare_replicas: Some(2), ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
-        assert_eq!(report.lines(&cluster)[5..], ["Failures it survives: 1\tOf voters: 1\tOf brokers: 2", "OK"]);
-        report.leaders.unserved.insert(TopicPartition { topic: "t".into(), partition: 0 }, ClientError::Closed);
-        let lines = report.lines(&cluster);
-        assert!(lines[4].starts_with("Not served: t-0 ("), "{lines:?}");
-        assert_eq!(lines[6..], ["Failures it survives: 0\tOf voters: 1\tOf brokers: 0", "NOT OK"]);
-    }
-
-    #[test]
-    fn hidden_parts_and_shared_loopback_addresses_fail_only_a_strict_check() {
-        let cluster = cluster(false, Some(1));
-        let healthy = || Report::of(&cluster, &topics(Some(1), &[1, 2]));
-        let directories = Directories { denied_topics: 2, ..Directories::default() };
-        let nodes = Nodes { shared_loopback: vec!["share localhost:1".to_owned()], ..Nodes::default() };
-        let deletion = Deletion { unsupported: Some("Deletion unknown".to_owned()), ..Deletion::default() };
-        for (report, text, is_warning) in [
-            (Report { deletion, ..healthy() }, "Deletion unknown", true),
-            (Report { directories, ..healthy() }, "Describe on all topics, and lacks it on 2", true),
-            (Report { quorum: Some(Quorum::Denied(String::new())), ..healthy() }, "Describe on the cluster", true),
-            (Report { nodes, ..healthy() }, "share localhost:1", false),
-        ] {
-            let lines = report.lines(&cluster);
-            let line = lines.iter().find(|line| line.contains(text));
-            assert_eq!(line.map(|line| line.starts_with("Warning: ")), is_warning.then_some(true), "{lines:?}");
-            assert_eq!(lines.last().unwrap(), "OK");
-            let lines = Report { is_strict: true, ..report }.lines(&cluster);
-            assert!(lines.iter().any(|line| line.contains(text)) && lines.last().unwrap() == "NOT OK", "{lines:?}");
-        }
-    }
-
-    #[test]
-    fn a_node_is_up_only_on_current_evidence() {
-        for (is_stale, missing, expected) in [
-            (false, vec![], ["2", "up", "up", "OK"]),
-            (true, vec![], ["unknown", "up", "unknown", "NOT OK"]),
-            (false, vec![(1, None), (2, None)], ["2", "up", "unknown", "NOT OK"]),
-        ] {
-            let cluster = ClusterDescription { is_stale, ..cluster(false, Some(2)) };
-            let mut report = Report::of(&cluster, &topics(Some(2), &[1, 2]));
-            report.quorum = Some(Quorum::Known { voters: 5, leader: 3, missing });
-            report.nodes.responsive.insert(1);
-            let lines = report.lines(&cluster);
-            assert_eq!([0, 1, 2, lines.len() - 1].map(|index| lines[index].rsplit(": ").next().unwrap()), expected);
-        }
-    }
-
-    #[test]
-    fn a_broken_link_fails_the_check_even_if_all_replicas_are_in_sync() {
-        let mut cluster = cluster(false, Some(1));
-        cluster.brokers[0].unreachable_from = vec![1];
-        let lines = Report::of(&cluster, &topics(Some(1), &[1, 2])).lines(&cluster);
-        assert_eq!(lines[4], "Broken link: broker 1 cannot connect to broker 2");
-        assert_eq!(lines.last().unwrap(), "NOT OK");
-    }
-
-    #[test]
-    fn each_cause_of_a_demotion_has_a_remedy() {
-        use raftsman_metadata::DemotionCause::{DiskFull, Flapping, Slow, Unreachable};
-        use raftsman_metadata::{SlowResource, Slowness};
-        let slow = |resource| Slow(Slowness { resource, delay_ms: 500, peer_delay_ms: 1 });
-        for cause in [slow(SlowResource::Disk), slow(SlowResource::Cpu), Unreachable, DiskFull, Flapping] {
-            let mut cluster = cluster(false, Some(1));
-            cluster.brokers[0].demotion_reason = Some(cause.to_string());
-            cluster.brokers[0].demotion_cause = Some(cause.name().to_owned());
-            let lines = Report::of(&cluster, &topics(Some(1), &[1, 2])).lines(&cluster);
-            assert!(lines[4].starts_with("Demoted: broker 2") && lines[5].starts_with("Remedy: "), "{lines:?}");
-            assert_eq!(lines[6], "NOT OK");
-        }
-    }
-
-    #[test]
-    fn an_unreachable_broker_fails_only_a_strict_check() {
-        let mut report = Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1, 2]));
-        report.leaders.unreachable.push("node 1 at h:9092".to_owned());
-        assert!(report.is_well());
-        assert!(!Report { is_strict: true, ..report }.is_well());
-    }
-
-    #[test]
-    fn nodes_are_listed_in_order() {
-        let report = Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1]));
-        let lines = report.lines(&cluster(false, Some(1)));
-        assert!(lines[1].starts_with("Node: 1\t") && lines[2].starts_with("Node: 2\t"), "{lines:?}");
-        assert!(lines.contains(&"Under-replicated: t-0".to_owned()), "{lines:?}");
     }
 }

@@ -68,9 +68,10 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::AlterClientQuotas,
 ];
 
-/// The APIs with which a broker samples offsets for the console's charts. They return no records and change no offsets,
-/// so the ClusterAction permission is enough for a broker to use them.
+/// The APIs with which a broker samples offsets for the console's charts, and relays health checks. They return no
+/// records and change no offsets, so the ClusterAction permission is enough for a broker to use them.
 const SAMPLING_REQUESTS: &[ApiKey] = &[
+    ApiKey::DescribeIntegrity,
     ApiKey::Metadata,
     ApiKey::ListOffsets,
     ApiKey::FindCoordinator,

@@ -93,6 +93,7 @@ pub struct BrokerState {
     pub producer_ids: Arc<ProducerIds>,
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
+    pub peers: crate::peers::Peers,
     pub consoles: crate::peers::Consoles,
     pub failover_close: Arc<FailoverClose>,
     pub redirect: Redirect,
@@ -114,6 +115,7 @@ pub struct BrokerState {
     pub share: ShareService,
     pub schemas: SchemaService,
     pub links: LinkService,
+    pub lag_memory: crate::lag::LagMemory,
     pub quotas: Arc<ClientQuotas>,
     pub requests: RequestMetrics,
 }

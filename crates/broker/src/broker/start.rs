@@ -88,9 +88,11 @@ pub(super) fn start(
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         links: link_service(&config, &metadata, &replicas, &controller, peers.clone()),
+        lag_memory: crate::lag::LagMemory::default(),
         deletion,
         share_states,
         share,
+        peers: peers.clone(),
         consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
         client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
         failover_close: Arc::default(),
@@ -121,7 +123,7 @@ pub(super) fn start(
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, shutdown_requests);
     background.spawn(state.links.clone().run());
-    background.spawn(boxed(state.share.clone().report_progress_periodically(config.node_id)));
+    background.spawn(boxed(state.share.clone().monitor(config.node_id, config.raw.clone())));
     lifecycle.spawn(boxed(crate::budgets::follow_usage(state.clone(), threads.clone())));
     background.spawn(boxed(guide_clients(state.clone(), peers)));
     let stuck_writes = state.replicas.stuck_writes();

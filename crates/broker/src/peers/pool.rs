@@ -106,6 +106,29 @@ impl Peers {
         response
     }
 
+    /// Like [`ask`](Self::ask), but also tries a fenced broker, which may know why it is fenced.
+    pub(crate) async fn ask_registered<R: Request>(
+        &self,
+        broker: BrokerId,
+        request: &R,
+    ) -> Result<R::Response, PeerError> {
+        self.ask_with_retries(broker, request, 0).await
+    }
+
+    /// Sends a request to a controller's listener, on a new connection.
+    pub(crate) async fn ask_controller<R: Request>(
+        &self,
+        controller: BrokerId,
+        (host, port): (&str, u16),
+        security: &Security,
+        request: &R,
+    ) -> Result<R::Response, PeerError> {
+        let image = self.image();
+        let client_id = super::client_id::of_broker(&MetadataImage::default(), self.own_id).into();
+        let expected = ExpectedNode { cluster_id: image.cluster_id.as_deref(), node_id: controller };
+        Connection::open(expected, host, port, client_id, security).await?.ask(request, 0).await
+    }
+
     /// Logs when a broker stops responding, and when it responds again.
     fn log_reachability(&self, broker: BrokerId, error: Option<&PeerError>) {
         let mut silent = self.silent.lock();

@@ -39,7 +39,7 @@ pub fn run(arguments: &Arguments, pages: &[Page]) -> Result<ExitCode, Failure> {
 }
 
 /// The page or section with this name. If several pages have such a section, returns all of them.
-pub fn look_up(pages: &[Page], query: &str) -> Result<String, Failure> {
+fn look_up(pages: &[Page], query: &str) -> Result<String, Failure> {
     let (path, title) = query.split_once([' ', '#']).unwrap_or((query, ""));
     let name = page::name_of(path);
     // `security` and `SECURITY` are different pages.

@@ -1,7 +1,6 @@
 //! `raftsman health`: checks cluster health.
 
 mod output;
-mod remedies;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -10,16 +9,14 @@ use std::time::Duration;
 use clap::Args;
 use futures::future::select_ok;
 use raftsman_client::{Client, ClientError, ClusterDescription};
-use raftsman_health::{CLIENT_ID, Check, Report, View, with_timeout};
+use raftsman_health::{CLIENT_ID, Check, Report, Strictness, View, with_timeout};
 use raftsman_tools::addressing::{Candidates, ClusterArguments, DEFAULT_SERVER};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{ConnectionArguments, block_on, connect_within};
 use raftsman_tools::output::{complain, say};
 use tokio::time::{Instant, timeout_at};
 
-use crate::docs::{self, Page};
 use output::Checked;
-use remedies::Remedies;
 
 /// `raftsman health`.
 #[derive(Debug, Args)]
@@ -37,13 +34,16 @@ pub struct HealthArguments {
     /// of the cluster, or if brokers advertise the same loopback address on any listener.
     #[arg(long, conflicts_with = "server_only")]
     pub strict: bool,
+    /// Also fail on warnings, such as a late backup or a certificate that expires soon. Suitable for a cron job.
+    #[arg(long, conflicts_with = "server_only")]
+    fail_on_warnings: bool,
     /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
 }
 
 /// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
-pub fn run(arguments: &HealthArguments, pages: &[Page]) -> Result<ExitCode, Failure> {
+pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     let candidates = arguments.candidates()?;
     let check_at = |connection: &ConnectionArguments| {
         let result = check(arguments, connection);
@@ -59,15 +59,14 @@ pub fn run(arguments: &HealthArguments, pages: &[Page]) -> Result<ExitCode, Fail
     if let Some(doubt) = candidates.doubt() {
         complain!("WARN {doubt}. Only the cluster in the variable was checked.");
     }
-    let remedies = Remedies(docs::look_up(pages, remedies::SECTION)?);
     let mut lines = match &local {
-        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref(), &remedies).to_string()],
-        Some(local) => output::lines_of_both(&chosen, local, &remedies),
-        None => output::lines_of_one(chosen, &remedies)?,
+        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
+        Some(local) => output::lines_of_both(&chosen, local),
+        None => output::lines_of_one(chosen)?,
     };
     if !is_well && !arguments.json {
         // Scripts expect the verdict on the last line.
-        lines.insert(lines.len() - 1, format!("Help: raftsman docs {}", remedies::SECTION));
+        lines.insert(lines.len() - 1, "Help: raftsman docs troubleshooting health-findings".to_owned());
     }
     lines.iter().for_each(|line| say!("{line}"));
     Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -101,7 +100,10 @@ fn check(
             client: &client,
             bootstrap_servers: servers,
             connection_flags: &connection_flags(servers, connection.command_config.as_deref()),
-            is_strict: arguments.strict,
+            strictness: Strictness {
+                fails_on_unknown: arguments.strict,
+                fails_on_warnings: arguments.fail_on_warnings,
+            },
         };
         let report = match arguments.server_only {
             true => Report::of(&view.cluster, &view.topics),
@@ -118,7 +120,7 @@ impl HealthArguments {
     /// A container's health check is about its own node, whatever cluster the environment names.
     fn candidates(&self) -> Result<Candidates, Failure> {
         let mut target = self.target.clone();
-        if self.server_only && target.profile.is_none() && !target.connection.has_address() {
+        if self.server_only && !target.names_cluster()? {
             target.connection.bootstrap_server = Some(DEFAULT_SERVER.to_owned());
         }
         target.resolve_on_node()

@@ -1,12 +1,11 @@
 //! Prints the results of `raftsman health` as text or JSON.
 
 use raftsman_client::{ClusterDescription, NodeDescription};
-use raftsman_health::{Finding, Report};
+use raftsman_conditions::Finding;
+use raftsman_health::Report;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::SERVERS_VARIABLE;
 use serde_json::{Value, json};
-
-use super::remedies::Remedies;
 
 /// The check of one cluster.
 pub(super) struct Checked {
@@ -15,27 +14,13 @@ pub(super) struct Checked {
     pub result: Result<(Report, ClusterDescription), Failure>,
 }
 
-impl Checked {
-    /// A check that passes prints no remedies.
-    fn remedy_lines(&self, remedies: &Remedies) -> Vec<String> {
-        match &self.result {
-            Ok((report, _)) if !self.is_well => remedies.lines(&report.findings()),
-            _ => Vec::new(),
-        }
-    }
-}
-
-pub(super) fn lines_of_one(checked: Checked, remedies: &Remedies) -> Result<Vec<String>, Failure> {
-    let remedy_lines = checked.remedy_lines(remedies);
+pub(super) fn lines_of_one(checked: Checked) -> Result<Vec<String>, Failure> {
     let (report, cluster) = checked.result?;
-    let mut lines = report.lines(&cluster);
-    let verdict = lines.pop();
-    lines.extend(remedy_lines.into_iter().chain(verdict));
-    Ok(lines)
+    Ok(report.lines(&cluster))
 }
 
 /// Scripts look for the line `OK`, so only the verdict on both clusters has that form.
-pub(super) fn lines_of_both(chosen: &Checked, local: &Checked, remedies: &Remedies) -> Vec<String> {
+pub(super) fn lines_of_both(chosen: &Checked, local: &Checked) -> Vec<String> {
     let mut lines = Vec::new();
     for (checked, origin) in [(chosen, SERVERS_VARIABLE), (local, "the local node")] {
         let result = if checked.is_well { "passed" } else { "failed" };
@@ -44,37 +29,39 @@ pub(super) fn lines_of_both(chosen: &Checked, local: &Checked, remedies: &Remedi
             Ok((report, cluster)) => lines.extend(report.details(cluster)),
             Err(failure) => lines.push(format!("Error: {failure}")),
         }
-        lines.extend(checked.remedy_lines(remedies));
         lines.push(String::new());
     }
     lines.push(if chosen.is_well && local.is_well { "OK" } else { "NOT OK" }.to_owned());
     lines
 }
 
-pub(super) fn to_json(chosen: &Checked, local: Option<&Checked>, remedies: &Remedies) -> Value {
+pub(super) fn to_json(chosen: &Checked, local: Option<&Checked>) -> Value {
     let mut object = match &chosen.result {
-        Ok((report, cluster)) => report_to_json(report, cluster, remedies),
+        Ok((report, cluster)) => report_to_json(report, cluster),
         Err(failure) => json!({ "error": failure.to_string() }),
     };
     object["bootstrap_servers"] = chosen.servers.as_str().into();
     object["ok"] = (chosen.is_well && local.is_none_or(|local| local.is_well)).into();
     if let Some(local) = local {
-        object["local_cluster"] = to_json(local, None, remedies);
+        object["local_cluster"] = to_json(local, None);
     }
     object
 }
 
-fn report_to_json(report: &Report, cluster: &ClusterDescription, remedies: &Remedies) -> Value {
+fn report_to_json(report: &Report, cluster: &ClusterDescription) -> Value {
     let mut brokers = Vec::from_iter(&cluster.brokers);
     brokers.sort_by_key(|broker| broker.node_id);
     let broker = |it: &NodeDescription| json!({ "id": it.node_id, "address": format!("{}:{}", it.host, it.port), "state": report.state(it) });
     let finding = |it: Finding| {
         json!({
-            "kind": it.kind,
-            "severity": it.severity.name(),
+            "condition": it.kind.name,
+            "kind": it.kind.category(),
+            "severity": it.kind.severity.name(),
             "title": it.title,
-            "details": it.details,
-            "remedy": remedies.of(&it),
+            "details": it.details(),
+            "remedy": it.remedy().unwrap_or_default(),
+            "caused_by": it.cause.map(|cause| cause.name),
+            "age_seconds": it.age().map(|age| age.as_secs()),
         })
     };
     json!({
@@ -101,12 +88,11 @@ mod tests {
         let result = Ok((Report::of(&cluster, &Metadata::default()), cluster));
         let chosen = Checked { servers: "far:1".to_owned(), is_well: true, result };
         let local = Checked { servers: "near:1".to_owned(), is_well: false, result: Err(Failure::OutputClosed) };
-        let remedies = Remedies(String::new());
-        let lines = lines_of_both(&chosen, &local, &remedies);
+        let lines = lines_of_both(&chosen, &local);
         assert_eq!(Vec::from_iter(lines.iter().filter(|line| line.contains("OK"))), ["NOT OK"]);
         assert!(lines.contains(&"Checked: near:1\tFrom: the local node\tResult: failed".to_owned()), "{lines:?}");
-        let both = to_json(&chosen, Some(&local), &remedies);
+        let both = to_json(&chosen, Some(&local));
         assert_eq!((&both["ok"], &both["cluster_id"]), (&json!(false), &json!("c")));
-        assert!(both["local_cluster"]["error"].is_string() && to_json(&chosen, None, &remedies)["ok"] == true);
+        assert!(both["local_cluster"]["error"].is_string() && to_json(&chosen, None)["ok"] == true);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_health::with_flags;
 use raftsman_tools::output::count;
 use raftsman_types::listed;
 
@@ -23,6 +22,11 @@ pub struct Report {
     pub notes: Vec<String>,
     /// The lines that fail the verification.
     pub problems: Vec<String>,
+}
+
+/// Completes a broker's message that ends with a command.
+fn with_flags(message: &str, connection_flags: &str) -> String {
+    if message.contains("raftsman ") { format!("{message} {connection_flags}") } else { message.to_owned() }
 }
 
 impl Report {

@@ -79,13 +79,10 @@ fn health_prints_a_remedy_that_leads_to_the_manual() {
 }
 
 #[test]
-fn no_remedy_repeats_the_output_that_scripts_search_for() {
-    let table = run("raftsman docs health-findings").unwrap();
-    let rows = table.lines().filter(|line| line.starts_with("| `"));
-    let rows = Vec::from_iter(rows.map(|row| Vec::from_iter(row.split('|'))));
-    assert!(rows.len() > 20 && rows.iter().all(|cells| cells.len() == 6), "{table}");
-    let outputs = rows.iter().flat_map(|cells| cells[1].split('`').skip(1).step_by(2));
-    for output in outputs.chain(["OK", "fenced"]) {
-        assert_eq!(rows.iter().find(|cells| cells[4].contains(output)), None, "{output}");
+fn every_kind_of_finding_points_to_a_section_of_the_manual() {
+    let commands =
+        std::collections::BTreeSet::from_iter(raftsman_conditions::table::all().map(|kind| kind.docs_command()));
+    for command in commands {
+        run(&command).unwrap();
     }
 }

@@ -24,9 +24,34 @@ impl Client {
         counts_hidden_topics: bool,
     ) -> BoxFuture<'_, Result<DescribeIntegrityResponse, ClientError>> {
         Box::pin(async move {
-            let request = DescribeIntegrityRequest { counts_hidden_topics };
+            let request = DescribeIntegrityRequest { counts_hidden_topics, ..Default::default() };
             let response = self.scrubbing_connection(node_id).await?.request(&request, 0).await?;
             check(response.error_code, None, || "checking for corruption needs Describe on the cluster".to_owned())?;
+            Ok(response)
+        })
+    }
+
+    /// Like [`describe_integrity`](Client::describe_integrity), with the node's conditions, for which it has `timeout`.
+    /// With `relay_to`, the broker asks that node, unless its release is older than 0.6.0.
+    ///
+    /// # Errors
+    /// As for [`describe_integrity`](Client::describe_integrity). `BROKER_NOT_AVAILABLE` if the relay fails.
+    pub fn describe_conditions(
+        &self,
+        node_id: Option<i32>,
+        relay_to: Option<i32>,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<DescribeIntegrityResponse, ClientError>> {
+        Box::pin(async move {
+            let request = DescribeIntegrityRequest {
+                conditions_timeout_ms: i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX).max(1),
+                relay_to: relay_to.unwrap_or(-1),
+                ..Default::default()
+            };
+            let connection = self.scrubbing_connection(node_id).await?;
+            let response = connection.request_slow(&request, 0, timeout + self.options().request_timeout).await?;
+            let denied = || "checking the nodes needs Describe on the cluster".to_owned();
+            check(response.error_code, response.error_message.as_deref(), denied)?;
             Ok(response)
         })
     }

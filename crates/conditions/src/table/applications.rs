@@ -54,12 +54,12 @@ kinds! {
         alerts: &["RaftsmanJobsDeleted"],
     }
     GROUP_STALLED = Problem "stalled" "A group is stalled" {
-        line: Summary("Only in the console"),
+        line: Summary(""),
         remedy: "Read the consumer's log, or end the open transaction",
         page: "troubleshooting#consumers-are-stuck",
     }
     GROUP_WITHOUT_MEMBERS = Warning "no-members" "A group has no members" {
-        line: Summary("Only in the console"),
+        line: Summary(""),
         remedy: "Start the application. If it is retired, delete the group",
         page: "troubleshooting#consumers-are-stuck",
         category: "no-members",

@@ -1,6 +1,6 @@
 //! Checks without a result.
 
-use crate::Line::{Each, Joined, Labelled};
+use crate::Line::{Advice, Each, Joined, Labelled};
 
 kinds! {
     CHECK_FAILED = Problem "check-failed" "Some checks got no result" {
@@ -38,12 +38,18 @@ kinds! {
                  either: correct `advertised.listeners`",
         page: "troubleshooting#clients-connect-then-time-out",
     }
+    LISTENERS_UNKNOWN = Warning "listeners-unknown" "The listeners were not checked" {
+        line: Advice,
+        remedy: "Allow `DescribeConfigs` on the cluster",
+        page: "monitoring#health-checks",
+    }
     NEWER_PROBLEM = Problem "newer-problem" "A node of a newer release reports a problem" {
         line: Each("Problem"),
         remedy: "Run `raftsman health` of that release",
         page: "upgrading#rolling-upgrade",
     }
     ADVICE = Warning "advice" "A node of another release has a warning" {
+        line: Advice,
         remedy: "Follow the line",
         page: "upgrading#rolling-upgrade",
     }

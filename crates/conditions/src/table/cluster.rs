@@ -1,7 +1,7 @@
 //! What the outside view of `raftsman health` shows: reachability, the quorum and the ISRs.
 
-use super::{CHECK_FAILED, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, LINK_ERROR, LINKS_UNKNOWN, NOT_CHECKED};
-use crate::Line::{Each, Joined, Labelled, Summary};
+use super::{CHECK_FAILED, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, LINKS_UNKNOWN, NOT_CHECKED};
+use crate::Line::{Advice, Each, Joined, Labelled, Summary};
 
 kinds! {
     DIFFERENT_CLUSTER = Problem "different-cluster" "An address leads to another cluster" {
@@ -37,14 +37,14 @@ kinds! {
         line: Summary("Controller: none"),
         remedy: "Start the controllers with their original disks",
         page: "recovery#the-quorum-is-lost",
-        causes: &[&BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN, &LINK_ERROR],
+        causes: &[&BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN],
     }
     BROKER_DOWN = Problem "fenced" "A broker is down" {
         line: Summary("State: fenced"),
         remedy: "Start the broker with its original disks. If they are gone, replace its host, but only while a \
                  controller is active. If it is running, check its connection to the controllers",
         page: "recovery#a-host-is-lost",
-        causes: &[&VOTER_MISSING, &OFFLINE, &UNDER_MIN_ISR, &DEMOTED, &BROKEN_LINK, &UNRESPONSIVE],
+        causes: &[&VOTER_MISSING, &OFFLINE, &UNDER_MIN_ISR, &DEMOTED, &UNRESPONSIVE],
         alerts: &["RaftsmanNodeDown", "RaftsmanNodeMissing", "RaftsmanNotReady"],
     }
     UNREACHABLE = Problem "unreachable" "Clients on this host cannot reach a broker" {
@@ -115,18 +115,22 @@ kinds! {
         alerts: &["RaftsmanMaintenanceForgotten"],
     }
     SINGLE_REPLICA = Warning "single-replica" "Topics depend on a single broker" {
+        line: Advice,
         remedy: "Add replicas with the printed command, and set `default.replication.factor=3` on all nodes",
         page: "production#checklist",
     }
     LOW_MIN_ISR = Warning "low-min-isr" "Internal topics accept writes with one copy" {
+        line: Advice,
         remedy: "Raise their `min.insync.replicas` with the printed command",
         page: "production#checklist",
     }
     SHARED_RACK = Warning "shared-rack" "Replicas share a rack" {
+        line: Advice,
         remedy: "Separate them with `raftsman balance --execute`",
         page: "balancing",
     }
     METADATA_LEVEL = Warning "metadata-level" "An upgrade is not finalized" {
+        line: Advice,
         remedy: "Once all nodes are upgraded and you need no rollback, run the printed command",
         page: "upgrading#rolling-upgrade",
     }
@@ -135,6 +139,7 @@ kinds! {
         page: "security#ports-to-protect",
     }
     GROUPS_CLAIM = Warning "groups-claim" "A group's DENY may have no effect" {
+        line: Advice,
         remedy: "Set `sasl.oauthbearer.groups.claim.name` on all nodes",
         page: "security/identity-provider",
     }

@@ -25,6 +25,8 @@ mod checks;
 mod cluster;
 mod node;
 mod storage;
+#[cfg(test)]
+mod tests;
 
 pub use applications::*;
 pub use checks::*;

@@ -3,7 +3,9 @@
 use axum::extract::State;
 use raftsman_client::Client;
 use raftsman_client::group_lag::{Stall, StallCause};
-use raftsman_health::{Check, Finding, Report, Severity, View, with_timeout};
+use raftsman_conditions::table::{GROUP_STALLED, GROUP_WITHOUT_MEMBERS, HIDDEN};
+use raftsman_conditions::{Condition, Finding, Kind, diagnose};
+use raftsman_health::{Check, Report, Strictness, View, is_from_metadata, with_timeout};
 use raftsman_metadata::Resource;
 use raftsman_types::{listed, span};
 use serde_json::{Value, json};
@@ -30,37 +32,36 @@ pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, que
     let server = &Client::unconnected(bootstrap_servers, options.clone())?;
     let mut view = View::read(server).await?;
     let may_check = user.may_describe(Resource::Cluster);
-    let report = if may_check && query.get("quick").is_none() {
+    let mut report = if may_check && query.get("quick").is_none() {
         let client = &Client::connect(bootstrap_servers, options).await?;
         let connection_flags = "--bootstrap-server HOST:PORT";
-        Check { server, client, bootstrap_servers, connection_flags, is_strict: false }.run(&mut view).await?
+        Check { server, client, bootstrap_servers, connection_flags, strictness: Strictness::default() }
+            .run(&mut view)
+            .await?
     } else {
         Report::of(&view.cluster, &view.topics)
     };
-    let mut findings = report.findings();
-    findings.extend((!may_check).then(|| Finding {
-        kind: "hidden",
-        severity: Severity::Unknown,
-        title: "Not everything was checked".to_owned(),
-        details: vec!["Checking the quorum, disks and links needs Describe on the cluster".to_owned()],
-        is_from_metadata: false,
-    }));
+    let denied = "Checking the quorum, disks and links needs Describe on the cluster";
+    report.conditions.extend((!may_check).then(|| Condition::new(&HIDDEN, denied)));
     let image = console.metadata.load();
     let is_hidden = |name: &str| image.topic_by_name(name).is_some() && !user.may_describe(Resource::Topic(name));
-    let mut findings = Vec::from_iter(findings.iter().map(|finding| describe(finding, &is_hidden)));
+    let mut findings = Vec::from_iter(report.findings().iter().map(|finding| describe(finding, &is_hidden)));
     findings.extend(describe_stalls(console.history.stalled_groups(&user), now_ms()));
     Ok(Json(json!({ "findings": findings, "spareNodes": report.spare_nodes() })))
 }
 
 fn describe(finding: &Finding, is_hidden: &dyn Fn(&str) -> bool) -> Value {
-    let mut details = Vec::from_iter(finding.details.iter().map(|line| redact(line, is_hidden)));
+    let lines = finding.details();
+    let mut details = Vec::from_iter(lines.iter().map(|line| redact(line, is_hidden)));
     details.dedup();
     json!({
-        "kind": finding.kind,
-        "severity": finding.severity.name(),
+        "condition": finding.kind.name,
+        "kind": finding.kind.category(),
+        "severity": finding.kind.severity.name(),
         "title": finding.title,
         "details": details,
-        "isFromMetadata": finding.is_from_metadata,
+        "remedy": finding.remedy(),
+        "isFromMetadata": is_from_metadata(finding.kind),
     })
 }
 
@@ -69,19 +70,17 @@ fn describe_stalls(groups: Vec<(String, Vec<Stall>)>, now_ms: i64) -> Vec<Value>
     let (inactive, stalled): (Vec<_>, Vec<_>) =
         groups.into_iter().partition(|(_, stalls)| stalls.iter().all(|stall| stall.cause == StallCause::NoMembers));
     let kinds = [
-        (stalled, "stalled", Severity::Problem, ["is stalled", "are stalled"]),
-        (inactive, "no-members", Severity::Warning, ["has no members", "have no members"]),
+        (stalled, &GROUP_STALLED, ["is stalled", "are stalled"]),
+        (inactive, &GROUP_WITHOUT_MEMBERS, ["has no members", "have no members"]),
     ];
-    let describe_kind =
-        |(groups, kind, severity, verbs): (Vec<_>, _, _, _)| describe_groups(&groups, kind, severity, verbs, now_ms);
+    let describe_kind = |(groups, kind, verbs): (Vec<_>, _, _)| describe_groups(&groups, kind, verbs, now_ms);
     kinds.into_iter().filter_map(describe_kind).collect()
 }
 
 /// The member `groups` has the names of the first details.
 fn describe_groups(
     groups: &[(String, Vec<Stall>)],
-    kind: &'static str,
-    severity: Severity,
+    kind: &'static Kind,
     [singular, plural]: [&str; 2],
     now_ms: i64,
 ) -> Option<Value> {
@@ -103,7 +102,9 @@ fn describe_groups(
     };
     let mut details = Vec::from_iter(named.iter().map(detail));
     details.extend((groups.len() > named.len()).then(|| format!("and {} more", groups.len() - named.len())));
-    let finding = Finding { kind, severity, title, details, is_from_metadata: false };
+    let conditions = Vec::from_iter(details.into_iter().map(|detail| Condition::new(kind, detail)));
+    let mut finding = diagnose(&conditions).pop()?;
+    finding.title = title;
     let mut view = describe(&finding, &|_| false);
     view["groups"] = named.iter().map(|(name, _)| name.as_str()).collect();
     Some(view)

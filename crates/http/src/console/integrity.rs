@@ -32,7 +32,7 @@ pub(crate) async fn integrity(user: ConsoleUser) -> HandlerResult {
 
 fn describe(id: i32, response: &DescribeIntegrityResponse, user: &ConsoleUser) -> Value {
     let range = |range: &DescribedCorruption| {
-        let DescribedCorruption { topic, partition, start_offset, end_offset, message, is_unrecoverable } = range;
+        let DescribedCorruption { topic, partition, start_offset, end_offset, message, is_unrecoverable, .. } = range;
         let offsets = (start_offset < end_offset).then(|| format!(", offsets {start_offset}-{}", end_offset - 1));
         let text = match user.may_describe(Resource::Topic(topic)) {
             true => format!("{topic}-{partition}{}: {message}", offsets.unwrap_or_default()),

@@ -102,7 +102,8 @@ impl CorruptReplicas {
                      run raftsman kafka-leader-election --election-type unclean {flags}"
                 ),
             };
-            Some(Corruption { at: *at, topic, offsets: None, is_unrecoverable: replica.reopening().is_some(), message })
+            let is_unrecoverable = replica.reopening().is_some();
+            Some(Corruption { at: *at, topic, offsets: None, is_unrecoverable, message, ends_with_command: true })
         };
         self.0.lock().iter().filter_map(describe).collect()
     }

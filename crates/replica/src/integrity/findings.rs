@@ -45,6 +45,8 @@ pub struct Corruption {
     pub is_unrecoverable: bool,
     /// A description for operators. For unrecoverable records, it ends with the command that skips them.
     pub message: String,
+    /// Whether `message` ends with a command that lacks its connection flags.
+    pub ends_with_command: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -245,7 +247,8 @@ impl Finding {
             _ => format!("{}; it is being repaired", self.cause),
         };
         let is_unrecoverable = self.obstacle.as_ref().is_some_and(Obstacle::needs_operator);
-        Corruption { at, topic: Arc::clone(&self.topic), offsets, is_unrecoverable, message }
+        let ends_with_command = is_unrecoverable && offsets.is_some();
+        Corruption { at, topic: Arc::clone(&self.topic), offsets, is_unrecoverable, message, ends_with_command }
     }
 }
 

@@ -26,9 +26,14 @@ impl ReplicaManager {
         for (at, message) in failures {
             let topic = self.inner.partitions.with(at, |replica| Arc::clone(&replica.topic));
             match topic {
-                Some(topic) => {
-                    status.findings.push(Corruption { at, topic, offsets: None, is_unrecoverable: false, message })
-                }
+                Some(topic) => status.findings.push(Corruption {
+                    at,
+                    topic,
+                    offsets: None,
+                    is_unrecoverable: false,
+                    message,
+                    ends_with_command: false,
+                }),
                 None => drop(self.inner.core.scrubber.failures.lock().remove(&at)),
             }
         }

@@ -1,23 +1,12 @@
-//! DescribeIntegrity: reports this broker's known corruption, its quarantined data and its last background integrity
-//! check (scrub), and the state of its budgets.
+//! DescribeIntegrity: what is wrong with this node, or with the node that the request names.
 
-use std::cmp::Reverse;
-use std::time::Duration;
+use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityRequest, DescribeIntegrityResponse};
+use raftsman_types::{BrokerId, ErrorCode};
 
-use raftsman_protocol::Str;
-use raftsman_protocol::messages::describe_integrity::{
-    DescribeIntegrityRequest, DescribeIntegrityResponse, DescribedBudget, DescribedCorruption,
-};
-use raftsman_replica::Corruption;
-use raftsman_settings::node::PARTITIONS_MAX_BYTES;
-use raftsman_types::ErrorCode;
-
+use super::conditions;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{CloseReason, Context};
-use crate::budgets::ClientName;
-
-/// The maximum length of each list in the response. The response's `*_count` fields include the omitted entries.
-const MAX_LISTED: usize = 100;
+use crate::api::{CloseReason, Context, Node};
+use crate::conditions::integrity;
 
 pub async fn handle(
     ctx: &Context,
@@ -25,83 +14,43 @@ pub async fn handle(
     _version: i16,
 ) -> Result<DescribeIntegrityResponse, CloseReason> {
     if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        let error_code = ErrorCode::ClusterAuthorizationFailed.code();
-        return Ok(DescribeIntegrityResponse { error_code, ..Default::default() });
+        return Ok(denied());
     }
-    let mut status = ctx.state.replicas.integrity_status();
-    let scrub = ctx.state.replicas.scrub_status();
-    status.findings.sort_by_key(|finding| Reverse(finding.is_unrecoverable));
-    let image = ctx.state.metadata.load();
-    let topics = request.counts_hidden_topics.then(|| image.topics.values()).into_iter().flatten();
-    let hidden = topics.filter(|topic| !ctx.permits(Operation::Describe, Resource::Topic(&topic.name)));
-    let ages: Option<Vec<Duration>> = scrub.directories.iter().map(|directory| directory.age).collect();
-    let millis = |duration: Option<Duration>| duration.map_or(-1, |duration| duration.as_millis() as i64);
-    let visible = status.quarantine.iter().filter(|it| ctx.permits(Operation::Describe, Resource::Topic(&it.topic)));
-    let quarantined = visible.take(MAX_LISTED);
+    if request.relay_to >= 0 && request.relay_to != ctx.state.config.node_id.0 {
+        return Ok(conditions::relay(ctx, BrokerId(request.relay_to), request.conditions_timeout_ms).await);
+    }
+    let is_visible = |topic: &str| ctx.permits(Operation::Describe, Resource::Topic(topic));
+    let mut response = integrity::describe(&ctx.state, &is_visible);
+    if request.counts_hidden_topics {
+        let image = ctx.state.metadata.load();
+        response.hidden_topics = image.topics.values().filter(|topic| !is_visible(&topic.name)).count() as i32;
+    }
+    if request.conditions_timeout_ms > 0 {
+        response.has_conditions = true;
+        response.conditions = conditions::describe(ctx, request.conditions_timeout_ms).await;
+    } else {
+        response.findings = super::findings::describe(ctx).await?;
+    }
+    Ok(response)
+}
+
+/// A controller has no records, so it reports only its node's conditions.
+pub async fn handle_on_controller(
+    ctx: &Context<impl Node>,
+    request: DescribeIntegrityRequest,
+    _version: i16,
+) -> Result<DescribeIntegrityResponse, CloseReason> {
+    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
+        return Ok(denied());
+    }
     Ok(DescribeIntegrityResponse {
-        node_id: ctx.state.config.node_id.0,
-        hidden_topics: hidden.count() as i32,
-        scrub_interval_ms: millis(scrub.interval),
-        last_scrub_age_ms: millis(ages.and_then(|ages| ages.into_iter().max())),
-        is_scrub_overdue: scrub.directories.iter().any(|directory| directory.is_overdue),
-        found_count: status.found as i64,
-        repaired_count: status.repaired as i64,
-        corrupt_count: status.findings.len() as i32,
-        corrupt_ranges: status.findings.iter().take(MAX_LISTED).map(|it| describe(ctx, it)).collect(),
-        quarantined_count: status.quarantine.len() as i32,
-        quarantined_bytes: status.quarantine.iter().map(|entry| entry.bytes as i64).sum(),
-        quarantined_paths: quarantined.map(|entry| entry.path.display().to_string().into()).collect(),
-        budgets: describe_budgets(ctx),
-        findings: super::findings::describe(ctx).await?,
+        node_id: ctx.state.config().node_id.0,
+        has_conditions: true,
+        conditions: conditions::describe(ctx, request.conditions_timeout_ms).await,
         ..Default::default()
     })
 }
 
-fn describe_budgets(ctx: &Context) -> Vec<DescribedBudget> {
-    let budgets = &ctx.state.config.budgets;
-    let requested_by = |client: Option<ClientName>| {
-        client.map_or_else(DescribedBudget::default, |client| DescribedBudget {
-            principal: client.principal.to_string().into(),
-            client_id: client.client_id.into(),
-            client_address: client.address.into(),
-            ..Default::default()
-        })
-    };
-    let memory = budgets.status().into_iter().map(|status| DescribedBudget {
-        name: status.name.into(),
-        setting: status.setting.into(),
-        used: status.used as i64,
-        limit: i64::try_from(status.limit).unwrap_or(i64::MAX),
-        is_exceeded: status.is_exceeded,
-        filled_by: status.filled_by.map_or("", |kind| kind.name).into(),
-        stopped_node: status.forecast.map_or(0, |it| it.stopped.0),
-        used_after: status.forecast.map_or(0, |it| it.used as i64),
-        limit_after: status.forecast.map_or(0, |it| i64::try_from(it.limit).unwrap_or(i64::MAX)),
-        ..requested_by(status.client)
-    });
-    let (image, config) = (ctx.state.metadata.load(), &ctx.state.config);
-    let used = image.partition_bytes(config.node_id);
-    let partitions = image.partition_budget(config.node_id, budgets.node_limits(config)).map(|limit| DescribedBudget {
-        name: "partitions".into(),
-        setting: PARTITIONS_MAX_BYTES.name().into(),
-        used: used as i64,
-        limit: i64::try_from(limit).unwrap_or(i64::MAX),
-        is_exceeded: budgets.were_partitions_rejected(),
-        filled_by: budgets.partitions_filled_by().map_or("", |kind| kind.name).into(),
-        ..requested_by(budgets.top_partition_creator(&image))
-    });
-    memory.chain(partitions).collect()
-}
-
-fn describe(ctx: &Context, finding: &Corruption) -> DescribedCorruption {
-    let is_visible = ctx.permits(Operation::Describe, Resource::Topic(&finding.topic));
-    let (start_offset, end_offset) = finding.offsets.as_ref().map_or((-1, -1), |offsets| (offsets.start, offsets.end));
-    DescribedCorruption {
-        topic: Str::copy_from(if is_visible { &finding.topic } else { "(hidden)" }),
-        partition: finding.at.partition,
-        start_offset,
-        end_offset,
-        is_unrecoverable: finding.is_unrecoverable,
-        message: Str::copy_from(if is_visible { &finding.message } else { "you may not describe this topic" }),
-    }
+fn denied() -> DescribeIntegrityResponse {
+    DescribeIntegrityResponse { error_code: ErrorCode::ClusterAuthorizationFailed.code(), ..Default::default() }
 }

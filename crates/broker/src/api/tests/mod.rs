@@ -121,12 +121,13 @@ impl TestBroker {
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
         let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
-        let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
+        let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {
+            lag_memory: crate::lag::LagMemory::default(),
             schemas: crate::schemas::SchemaService::new(
                 &config,
                 &metadata,
@@ -140,6 +141,7 @@ impl TestBroker {
             deletion: crate::deletion::Deletion::default(),
             share_states,
             share,
+            peers,
             consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
             client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
             failover_close: Arc::default(),

@@ -7,11 +7,11 @@ import { fact, link } from './pieces.js';
 import { ask } from './server.js';
 
 /**
- * @typedef {{ kind: string, severity: string, title: string, details: string[], isFromMetadata?: boolean, groups?: string[] }} Finding
+ * @typedef {{ condition: string, severity: string, title: string, details: string[], remedy?: string | null, isFromMetadata?: boolean, groups?: string[] }} Finding
  * @typedef {{ findings: Finding[], spareNodes: number | null }} Report
  */
 
-/** @type {Record<string, string>} The most severe comes first. */
+/** @type {Record<string, string>} */
 const TONES = { critical: 'bad', problem: 'warn', unknown: 'unknown', warning: 'unknown' };
 const TOPICS = '#/topics?internal=1&sort=-state';
 /** @type {Record<string, string>} */
@@ -29,7 +29,7 @@ function repeat(page, parameters, pauseMs) {
     const { seen = 0, partitions = 0 } = clusterNow();
     if (performance.now() - last.at < (seen === last.seen ? 5000 + partitions : partitions / 10)) return;
     report = await ask('health', parameters, { signal: page.signal }).catch(error => ({ spareNodes: null,
-      findings: [{ kind: 'error', severity: 'problem', title: 'The health check failed', details: [error.message] }] }));
+      findings: [{ condition: 'error', severity: 'problem', title: 'The health check failed', details: [error.message] }] }));
     last = { seen, at: performance.now() };
   });
   return () => report;
@@ -44,36 +44,50 @@ export function followHealth(page) {
   const quick = repeat(page, { quick: 1 }, 500);
   const full = repeat(page, {}, 1500);
   return (/** @type {unknown[]} */ facts) => {
-    // Problems of the cluster come first, because they may be why a group is stalled.
-    const all = [...quick()?.findings.filter(finding => finding.kind !== 'stalled') ?? [], ...full()?.findings.filter(finding => !finding.isFromMetadata) ?? []];
-    const distinct = [...new Map(all.map(finding => [finding.kind, finding])).values()];
-    const findings = Object.keys(TONES).flatMap(severity => distinct.filter(finding => finding.severity === severity));
-    const [tone, title] = verdict(findings[0], Boolean(quick() && full()));
     const isCurrent = basis(quick()) === basis(full());
+    const findings = combine(quick(), full(), isCurrent);
+    const [tone, title] = verdict(findings, Boolean(quick() && full()));
     const spare = isCurrent ? full()?.spareNodes ?? null : null;
     const survives = spare === null ? 'unknown' : spare === 0 ? 'no failure' : plural(spare, 'failure');
     return h('header.headline', {},
       h('h1', { class: tone, 'aria-live': 'polite' }, title),
       tone === 'good' && h('p', {}, 'Every replica is in sync, and all health checks pass.'),
-      tone === 'warn' && spare !== null && h('p', {}, findings[0].kind === 'stalled' ? 'The health checks of the cluster pass, but records are not being consumed.' : 'No check has found an outage for clients.'),
+      tone === 'warn' && spare !== null && h('p', {}, findings[0].condition === 'stalled' ? 'The health checks of the cluster pass, but records are not being consumed.' : 'No check has found an outage for clients.'),
       findings.length > 0 && h('ul.findings', { 'aria-label': 'Findings' }, findings.map(item)),
       h('dl.facts', {}, facts, fact('Survives', survives)));
   };
 }
 
 /** @param {Report | null} report */
-const basis = report => report?.findings.filter(finding => finding.isFromMetadata).map(({ title }) => title).join();
+const basis = report => report?.findings.filter(finding => finding.isFromMetadata).map(({ title }) => title).sort().join();
 
-/** @type {(worst: Finding | undefined, isChecked: boolean) => string[]} */
-function verdict(worst, isChecked) {
-  if (worst && TONES[worst.severity] !== 'unknown') return [TONES[worst.severity], worst.title];
+/** @param {Finding} finding */
+const fails = ({ severity }) => TONES[severity] !== 'unknown';
+
+/**
+ * Only the full check knows the causes, so its order applies while it agrees with the metadata. Problems of the cluster
+ * come before a stalled group, because they may be why it is stalled.
+ * @type {(quick: Report | null, full: Report | null, isCurrent: boolean) => Finding[]}
+ */
+function combine(quick, full, isCurrent) {
+  const recent = quick?.findings.filter(finding => finding.condition !== 'stalled') ?? [];
+  const all = isCurrent ? [...full?.findings ?? [], ...recent] : [...recent, ...full?.findings.filter(finding => !finding.isFromMetadata) ?? []];
+  const distinct = all.filter((finding, index) => all.findIndex(other => other.condition === finding.condition) === index);
+  return [...distinct.filter(fails), ...distinct.filter(finding => !fails(finding))];
+}
+
+/** @type {(findings: Finding[], isChecked: boolean) => string[]} */
+function verdict(findings, isChecked) {
+  const [first] = findings;
+  if (first && fails(first)) return [findings.some(({ severity }) => severity === 'critical') ? 'bad' : 'warn', first.title];
   if (!isChecked) return ['unknown', 'Checking the cluster'];
-  if (worst?.kind === 'maintenance') return ['unknown', worst.title];
-  return worst?.severity === 'unknown' ? ['unknown', 'No known problems'] : ['good', 'All is well'];
+  if (!first) return ['good', 'All is well'];
+  return ['unknown', findings.find(({ severity }) => severity === 'warning')?.title ?? 'No known problems'];
 }
 
 /** @param {Finding} finding */
-const item = ({ kind, severity, title, details, groups = [] }) => h('li', { 'data-key': kind },
-  h('strong.state', { class: TONES[severity] }, kind in PAGES ? h('a', { href: PAGES[kind] }, title) : title),
+const item = ({ condition, severity, title, details, remedy, groups = [] }) => h('li', { 'data-key': condition },
+  h('strong.state', { class: TONES[severity] }, condition in PAGES ? h('a', { href: PAGES[condition] }, title) : title),
   h('div.soft', {}, details.map((line, i) => h('div', {}, i < groups.length
-    ? [h('a.mono', { href: link('groups', groups[i]) }, groups[i]), line.slice(groups[i].length)] : line.replaceAll('\t', ' · ')))));
+    ? [h('a.mono', { href: link('groups', groups[i]) }, groups[i]), line.slice(groups[i].length)] : line.replaceAll('\t', ' · '))),
+  remedy && h('div.remedy', {}, h('strong', {}, 'Remedy: '), remedy.split('`').map((part, i) => i % 2 ? h('code', {}, part) : part))));

@@ -3,8 +3,8 @@
 use raftsman_protocol::messages::describe_integrity::DescribedBudget;
 use raftsman_types::size;
 
-/// Starts the line about a budget that is rejecting requests.
-pub const EXHAUSTED: &str = "Budget exhausted:";
+use crate::Condition;
+use crate::table::{BUDGET_EXHAUSTED, BUDGET_FILLING};
 
 fn is_nearly_full(used: i64, limit: i64) -> bool {
     limit >= 0 && used >= limit - limit / 4
@@ -22,9 +22,9 @@ fn contents_and_remedy(name: &str) -> (&str, &'static str) {
     }
 }
 
-/// Returns a line about a budget of which at least three quarters are used, now or after one failure, or whose evicted
+/// Returns a condition about a budget of which at least three quarters are used, now or after one failure, or whose evicted
 /// producers could retry. `all` has the node's budgets.
-pub fn describe(node_id: i32, budget: &DescribedBudget, all: &[DescribedBudget]) -> Option<String> {
+pub(super) fn describe(node_id: i32, budget: &DescribedBudget, all: &[DescribedBudget]) -> Option<Condition> {
     // The usage may have fallen since the eviction.
     let is_evicting = budget.is_exceeded && budget.name.as_str() == "producer_ids";
     let is_full = is_evicting || is_nearly_full(budget.used, budget.limit);
@@ -46,7 +46,7 @@ pub fn describe(node_id: i32, budget: &DescribedBudget, all: &[DescribedBudget])
     if is_evicting {
         remedy = "Recently active producers were evicted, so their retries can be written twice. Reuse producers";
     }
-    let start = if budget.is_exceeded && is_full { EXHAUSTED } else { "Warning:" };
+    let kind = if budget.is_exceeded && is_full { &BUDGET_EXHAUSTED } else { &BUDGET_FILLING };
     let (what, setting) = (contents_and_remedy(&budget.name).0, &budget.setting);
     let client = match cause.principal.is_empty() {
         true => String::new(),
@@ -57,7 +57,7 @@ pub fn describe(node_id: i32, budget: &DescribedBudget, all: &[DescribedBudget])
             cause.client_id.as_str()
         ),
     };
-    Some(format!("{start} {what} on node {node_id} use {usage}.{client} {remedy}, or raise {setting}"))
+    Some(Condition::new(kind, format!("{what} on node {node_id} use {usage}.{client} {remedy}, or raise {setting}")))
 }
 
 #[cfg(test)]
@@ -71,7 +71,7 @@ mod tests {
         {
             let budget = DescribedBudget { name: name.into(), used, limit, is_exceeded: true, ..Default::default() };
             assert!(
-                describe(2, &budget, &[]).is_some_and(|it| it.starts_with(EXHAUSTED) && it.contains(text)),
+                describe(2, &budget, &[]).is_some_and(|it| it.kind == &BUDGET_EXHAUSTED && it.message.contains(text)),
                 "{name}"
             );
         }
@@ -91,7 +91,7 @@ mod tests {
                 client_address: "10.0.0.7".into(),
                 ..Default::default()
             };
-            describe(2, &budget, &[])
+            describe(2, &budget, &[]).map(|it| format!("{}: {}", it.kind.line.label(), it.message))
         };
         assert_eq!(line(5_999, true), None);
         assert!(line(6_000, false).is_some_and(|line| line.starts_with("Warning: groups on node 2 use 6.0 kB")));
@@ -111,7 +111,7 @@ mod tests {
             ..Default::default()
         };
         let groups = DescribedBudget { filled_by: "transactional_ids".into(), ..budget("groups", 10, "User:shop") };
-        let line = describe(2, &groups, &[budget("transactional_ids", 9_000, "User:flink")]).unwrap();
+        let line = describe(2, &groups, &[budget("transactional_ids", 9_000, "User:flink")]).unwrap().message;
         for part in ["transactional IDs take 9.0 kB", "User:flink", "lower transactional.id.expiration.ms"] {
             assert!(line.contains(part), "{line}");
         }
