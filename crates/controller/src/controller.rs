@@ -122,7 +122,8 @@ impl Controller {
         let stopped_early = |_| StartError::Raft("Raft stopped during startup".to_owned());
         let (quorum, states) = readiness.recv().map_err(stopped_early)??;
         let weak_quorum = Arc::downgrade(&quorum);
-        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), recovery);
+        let metrics =
+            ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), recovery, loads.failure.clone());
         let driver =
             Driver::run(quorum, actor, loads, Workers { decisions, background }, input_receiver, states, active);
         let (_, actor_thread) = spawn("controller", Box::pin(driver))?;

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
 use crate::readiness::Recovery;
+use crate::service::SurveyFailure;
 
 /// How long to wait for Raft's metrics. A timeout is needed because Raft does not respond while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -19,6 +20,7 @@ pub struct ControllerMetrics {
     quorum: Weak<Quorum>,
     health: watch::Receiver<ControllerHealth>,
     recovery: Arc<Mutex<Recovery>>,
+    survey_failure: SurveyFailure,
 }
 
 #[derive(Debug, Clone)]
@@ -55,8 +57,20 @@ impl ControllerMetrics {
         quorum: Weak<Quorum>,
         health: watch::Receiver<ControllerHealth>,
         recovery: Arc<Mutex<Recovery>>,
+        survey_failure: SurveyFailure,
     ) -> ControllerMetrics {
-        ControllerMetrics { quorum, health, recovery }
+        ControllerMetrics { quorum, health, recovery, survey_failure }
+    }
+
+    /// The quorum's members, with the hosts and ports that they have reported.
+    pub fn member_addresses(&self) -> Vec<(BrokerId, String, u16)> {
+        let members = self.quorum.upgrade().map(|quorum| quorum.node.members()).unwrap_or_default();
+        members.into_iter().map(|member| (member.node_id, member.host, member.port)).collect()
+    }
+
+    /// Returns the broker and the cause if the balancer could not learn the sizes of a broker's replicas.
+    pub fn why_balancer_lacks_sizes(&self) -> Option<String> {
+        self.survey_failure.current()
     }
 
     /// Returns the controller's metadata image, or `None` if the controller has stopped. The image is empty until the
@@ -78,6 +92,16 @@ impl ControllerMetrics {
     /// Whether this controller's last outage ended so long ago that unreachable brokers know that they are fenced.
     pub fn has_recovered(&self) -> bool {
         self.recovery.lock().has_ended(tokio::time::Instant::now())
+    }
+
+    /// How long the current flush of the metadata store has been running. Zero if there is none.
+    pub fn flush_duration(&self) -> Duration {
+        self.quorum.upgrade().map_or(Duration::ZERO, |quorum| quorum.node.flush_duration())
+    }
+
+    /// The error of the last attempt to write a metadata snapshot, while it is being retried.
+    pub fn snapshot_failure(&self) -> Option<String> {
+        self.quorum.upgrade()?.node.snapshot_failure()
     }
 
     /// Collects the current metrics. Returns `None` if the controller has stopped.

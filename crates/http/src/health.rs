@@ -1,7 +1,7 @@
 //! Liveness and readiness endpoints of `health.listener`. `GET /health` returns 200 once the node
 //! has started, until it fails; otherwise 503. `GET /serving` returns 200 while clients may be sent
-//! to the node, and `GET /ready` if its replicas have also caught up since startup and its controller
-//! votes, so that a rolling update may continue. `GET /metrics` returns the metrics.
+//! to the node, and `GET /ready` if its replicas have also caught up since startup, its controller
+//! votes and it has its OAuth signing keys, so that a rolling update may continue. `GET /metrics` returns the metrics.
 //!
 //! A node with a full disk stays ready: it still serves everything but Produce, and taking it out
 //! of service would not help anybody.
@@ -16,6 +16,7 @@ use axum::http::header::{CONTENT_TYPE, HeaderName};
 use raftsman_broker::cluster::StatusSnapshot;
 use raftsman_config::BearerToken;
 use raftsman_metadata::{Authorizer, MetadataImage};
+use raftsman_net::SaslServer;
 use tokio::sync::watch;
 
 use crate::metrics::{self, Measured};
@@ -38,6 +39,8 @@ pub struct NodeHandles {
     pub measured: Measured,
     pub authorizer: Authorizer,
     pub metrics_token: Option<BearerToken>,
+    /// The SASL configurations of the Kafka listeners.
+    pub sasl: Vec<Arc<SaslServer>>,
 }
 
 impl NodeHandles {
@@ -65,8 +68,16 @@ pub(crate) async fn serving(State(node): State<NodeHandles>) -> (StatusCode, Str
 }
 
 pub(crate) async fn ready(State(node): State<NodeHandles>) -> (StatusCode, String) {
+    rollout_readiness(&node, true)
+}
+
+/// A node keeps its signing keys once it has them, so an outage of the provider fails only nodes that start during it.
+pub(crate) fn rollout_readiness(node: &NodeHandles, needs_keys: bool) -> (StatusCode, String) {
     let catching_up = node.measured.broker.as_ref().map_or(Some(0), |broker| broker.replicas.catching_up());
-    let response = readiness(&node, catching_up, node.measured.controller.as_ref().and_then(|it| it.why_not_voting()));
+    let response = readiness(node, catching_up, node.measured.controller.as_ref().and_then(|it| it.why_not_voting()));
+    if response.0 == StatusCode::OK && needs_keys && node.sasl.iter().any(|server| server.awaits_keys()) {
+        return (StatusCode::SERVICE_UNAVAILABLE, "not ready: the node has no OAuth signing keys yet\n".to_owned());
+    }
     match node.measured.broker.as_ref().and_then(|broker| broker.replicas.awaited_peer()) {
         Some(peer) if response.0 == StatusCode::OK => {
             (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: broker {peer} has not reached this broker yet\n"))

@@ -32,7 +32,11 @@ pub(crate) async fn in_sync(State(node): State<NodeHandles>, query: Query) -> (S
     let Ok(limit @ (None | Some(1..))) = query.number::<usize>("limit") else {
         return (StatusCode::BAD_REQUEST, "limit must be an integer, 1 or more\n".to_owned());
     };
-    let ready = health::ready(State(node.clone())).await;
+    let needs_keys = node.measured.broker.as_ref().is_none_or(|broker| {
+        let brokers = broker.metadata.load().brokers.keys().copied().collect();
+        waits_for_keys(broker.broker_status.node_id, &brokers, limit)
+    });
+    let ready = health::rollout_readiness(&node, needs_keys);
     match (ready.0 == StatusCode::OK).then(|| why_not_in_sync(&node, limit)).flatten() {
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
         None => ready,
@@ -111,9 +115,25 @@ fn is_within_limit(me: BrokerId, failing: &BTreeSet<BrokerId>, limit: Option<usi
     limit.is_none_or(|limit| failing.iter().filter(|id| **id > me).count() < limit)
 }
 
+/// All brokers lack the signing keys if they start during an outage of the provider. With a limit, the lowest ID then
+/// always passes, so that clients with passwords or certificates can still bootstrap.
+fn waits_for_keys(me: BrokerId, brokers: &BTreeSet<BrokerId>, limit: Option<usize>) -> bool {
+    limit.is_none() || (is_within_limit(me, brokers, limit) && brokers.first() != Some(&me))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_keys_stop_a_rollout_but_leave_an_endpoint() {
+        let failing = |count, limit| {
+            let brokers = BTreeSet::from_iter((0..count).map(BrokerId));
+            Vec::from_iter((0..count).filter(|id| waits_for_keys(BrokerId(*id), &brokers, limit)))
+        };
+        assert_eq!([failing(1, Some(2)), failing(2, Some(2)), failing(5, Some(2))], [vec![], vec![1], vec![3, 4]]);
+        assert_eq!(failing(2, None), [0, 1]);
+    }
 
     fn ids(ids: &[i32]) -> Vec<BrokerId> {
         ids.iter().copied().map(BrokerId).collect()

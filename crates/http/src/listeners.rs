@@ -108,6 +108,11 @@ impl HttpThread {
         Ok(thread)
     }
 
+    /// Whether a panic has ended the listener.
+    pub fn has_stopped(&self) -> bool {
+        self.thread.as_ref().is_none_or(JoinHandle::is_finished)
+    }
+
     fn start(
         name: &'static str,
         socket: ListeningSocket,

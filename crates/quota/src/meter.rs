@@ -17,6 +17,8 @@ use crate::rate::{SampledRate, Window, pause_for};
 
 /// After this long without a pause, the next one counts as a new beginning.
 const CALM: Duration = Duration::from_secs(60);
+/// A shorter time without a pause does not interrupt the throttling.
+const MAX_GAP: Duration = Duration::from_secs(10);
 /// The most debt of earlier requests that is kept, as the time to pay for it. Clients that connect
 /// again for each request never pause, and their debt would silence the quota's clients for days.
 const MAX_DEBT: Duration = Duration::from_secs(300);
@@ -28,8 +30,17 @@ pub struct Throttled {
     pub subject: Subject,
     pub count: u64,
     pub time: Duration,
+    /// The beginning of the last series of pauses.
+    pub since: MonotonicTime,
     /// The end of the last pause.
     pub until: MonotonicTime,
+}
+
+impl Throttled {
+    /// For how long the clients have been throttled without interruption, unless that has ended.
+    pub fn ongoing_for(&self, now: MonotonicTime) -> Option<Duration> {
+        (self.count > 0 && now.since(self.until) < MAX_GAP).then(|| now.min(self.until).since(self.since))
+    }
 }
 
 #[derive(Debug)]
@@ -45,7 +56,7 @@ pub(crate) struct Meter {
 
 impl Meter {
     pub fn new(kind: QuotaKind, subject: Subject, now: MonotonicTime) -> Meter {
-        let throttled = Throttled { kind, subject, count: 0, time: Duration::ZERO, until: now };
+        let throttled = Throttled { kind, subject, count: 0, time: Duration::ZERO, since: now, until: now };
         Meter {
             limit: 0.0,
             rate: SampledRate::default(),
@@ -133,6 +144,9 @@ impl Quota {
         meter.matters_until = meter.matters_until.max(now);
         let throttled = &mut meter.throttled;
         let begins = throttled.count == 0 || now.since(throttled.until) >= CALM;
+        if throttled.ongoing_for(now).is_none() {
+            throttled.since = now;
+        }
         throttled.count += 1;
         throttled.time = throttled.time.saturating_add(pause);
         throttled.until = throttled.until.max(now + pause);

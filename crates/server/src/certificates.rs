@@ -8,14 +8,22 @@ use std::time::{Duration, Instant, SystemTime};
 
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::config::{Stores, altered_stores};
-use raftsman_config::{ConfigError, ServerConfig, tls_settings};
+use raftsman_conditions::table::{CERTIFICATE_NOT_LOADED, RESTART_LOCKOUT};
+use raftsman_conditions::{Condition, NodeConditions};
+use raftsman_config::{CONSOLE, ConfigError, HEALTH, ServerConfig, tls_settings};
 use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
 
+use crate::conditions::certificates::{self, CertificateUse, Peers};
+
 /// How often files are checked for changes. Dynamic settings apply immediately.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// How long unusable stores are tolerated, because a key and its certificate may be replaced one after the other.
+const RELOAD_GRACE: Duration = Duration::from_secs(5);
+/// How often the static stores are compared with the dynamic ones, whose files can change too.
+const LOCKOUT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// All of a node's TLS configurations, for listeners and for outgoing connections.
 #[derive(Clone, Default)]
@@ -30,6 +38,9 @@ struct TlsUsage {
     listener: String,
     settings: TlsSettings,
     side: Side,
+    peers: Peers,
+    /// Why the dynamic settings cannot replace `settings`.
+    rejection: Option<String>,
 }
 
 #[derive(Clone)]
@@ -46,7 +57,13 @@ impl Certificates {
         let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| rejected(name, why))?;
         tls.set_current(settings.client_auth() == ClientAuth::None);
         let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
-        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
+        let peers = match name {
+            CONSOLE | HEALTH => Peers::Optional,
+            _ if name == config.listeners.of_controllers => Peers::Nodes,
+            _ => Peers::Applications,
+        };
+        let side = Side::Server(tls.clone(), hosts);
+        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side, peers, rejection: None });
         Ok(tls)
     }
 
@@ -55,7 +72,10 @@ impl Certificates {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
         let tls = Arc::new(tls.map_err(|why| rejected(name, why))?);
-        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
+        // Only the other nodes' settings decide whether they request this certificate. They are probably the same.
+        let peers = if settings.client_auth() == ClientAuth::None { Peers::Optional } else { Peers::Nodes };
+        let side = Side::Client(tls.clone());
+        self.uses.push(TlsUsage { listener: name.to_owned(), settings, side, peers, rejection: None });
         Ok(tls)
     }
 
@@ -78,26 +98,58 @@ impl Certificates {
         served.collect()
     }
 
+    /// The certificates in use that are not valid, or not for long.
+    pub fn conditions(&self, node: i32) -> Vec<Condition> {
+        let uses = self.uses.iter().map(|used| {
+            let path = match &used.side {
+                Side::Server(tls, _) => tls.validities(),
+                Side::Client(tls) => tls.validities(),
+            };
+            CertificateUse { name: used.name(), peers: used.peers, path }
+        });
+        certificates::conditions(node, &Vec::from_iter(uses), SystemTime::now())
+    }
+
+    /// Reports each listener's failed reload once, although a node may both serve the listener and connect to it.
+    fn report_reloads(&self, node: i32, conditions: &NodeConditions) {
+        for TlsUsage { listener, .. } in &self.uses {
+            let mut uses = self.uses.iter().filter(|used| used.listener == *listener);
+            let Some(error) = uses.find_map(TlsUsage::reload_failure) else {
+                conditions.clear(&CERTIFICATE_NOT_LOADED, listener);
+                continue;
+            };
+            let message = format!("node {node} keeps its old certificates for listener {listener}: {error}");
+            conditions.raise_after(RELOAD_GRACE, listener, Condition::new(&CERTIFICATE_NOT_LOADED, message));
+        }
+    }
+
     /// Returns a validator for dynamic changes to the keystores and truststores.
     pub fn stores(&self, config: &ServerConfig) -> Arc<dyn Stores> {
         Arc::new(ServedStores { config: config.clone(), uses: self.uses.clone() })
     }
 
-    /// Reloads keys and certificates when their files or the node's dynamic settings change. `metadata` is the
-    /// broker's. Returns immediately if the node has no TLS, and otherwise only when its runtime shuts down.
+    /// Reloads keys and certificates when their files or the node's dynamic settings change. Returns
+    /// immediately if the node has no TLS, and otherwise only when its runtime shuts down.
     ///
     /// # Errors
     /// The initial metadata replaces a truststore with an unusable one.
-    pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) -> Result<(), String> {
-        let metadata = metadata.unwrap_or_else(|| self.controller_metadata.clone());
+    pub async fn keep_current(
+        mut self,
+        config: ServerConfig,
+        metadata: MetadataCache,
+        conditions: NodeConditions,
+    ) -> Result<(), String> {
+        let mut lockout = LockoutCheck::default();
         let (mut applied, mut warned) = (None, None::<Instant>);
         while !self.uses.is_empty() {
             let is_due = warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
             if is_due {
                 warned = Some(Instant::now());
             }
+            let (node, reported) = (config.node_id, conditions.clone());
             let checking = tokio::task::spawn_blocking(move || {
                 self.uses.iter().for_each(|used| used.check(is_due));
+                self.report_reloads(node, &reported);
                 self
             });
             let Ok(checked) = checking.await else { break };
@@ -108,12 +160,11 @@ impl Certificates {
                 if applied.is_none() {
                     self.uses.iter().try_for_each(|used| used.activate(&config, &altered))?;
                 }
-                let (config, stores) = (config.clone(), altered.clone());
-                if let Ok(Some(warning)) = tokio::task::spawn_blocking(move || restart_lockout(&config, &stores)).await
-                {
-                    tracing::warn!("{warning}");
-                }
+                lockout.checked_at = None;
                 applied = Some(altered);
+            }
+            if let Some(altered) = &applied {
+                lockout.run_if_due(&config, altered, &conditions).await;
             }
         }
         Ok(())
@@ -147,10 +198,45 @@ impl Certificates {
     fn alter(&mut self, config: &ServerConfig, altered: &BTreeMap<String, String>) {
         for used in &mut self.uses {
             match tls_settings(&config.settings, &config.listeners, &used.listener, altered) {
-                Ok(settings) => used.settings = settings,
-                Err(error) => tracing::error!("cannot apply the dynamic TLS settings on this node: {error}"),
+                Ok(settings) => {
+                    used.settings = settings;
+                    used.rejection = None;
+                }
+                Err(error) => {
+                    tracing::error!("cannot apply the dynamic TLS settings on this node: {error}");
+                    used.rejection = Some(error.to_string());
+                }
             }
         }
+    }
+}
+
+/// Reports the result of [`restart_lockout`].
+#[derive(Default)]
+struct LockoutCheck {
+    checked_at: Option<Instant>,
+    is_logged: bool,
+}
+
+impl LockoutCheck {
+    async fn run_if_due(
+        &mut self,
+        config: &ServerConfig,
+        altered: &BTreeMap<String, String>,
+        conditions: &NodeConditions,
+    ) {
+        if self.checked_at.is_some_and(|at| altered.is_empty() || at.elapsed() < LOCKOUT_INTERVAL) {
+            return;
+        }
+        self.checked_at = Some(Instant::now());
+        let (node, config, altered) = (config.node_id, config.clone(), altered.clone());
+        let Ok(warning) = tokio::task::spawn_blocking(move || restart_lockout(&config, &altered)).await else { return };
+        let was_logged = std::mem::replace(&mut self.is_logged, warning.is_some());
+        let Some(warning) = warning else { return conditions.clear(&RESTART_LOCKOUT, "") };
+        if !was_logged {
+            tracing::warn!("{warning}");
+        }
+        conditions.raise("", Condition::new(&RESTART_LOCKOUT, format!("the certificates of node {node}, {warning}")));
     }
 }
 
@@ -187,6 +273,21 @@ pub(crate) fn restart_lockout(config: &ServerConfig, altered: &BTreeMap<String, 
 }
 
 impl TlsUsage {
+    fn name(&self) -> String {
+        match self.side {
+            Side::Server(..) => format!("listener {}", self.listener),
+            Side::Client(_) => format!("connections to {}", self.listener),
+        }
+    }
+
+    fn reload_failure(&self) -> Option<String> {
+        let failure = match &self.side {
+            Side::Server(tls, _) => tls.reload_failure(),
+            Side::Client(tls) => tls.reload_failure(),
+        };
+        self.rejection.clone().or(failure.map(|error| error.to_string()))
+    }
+
     /// Loads the stores named in the initial metadata, and lets the listener accept client certificates. The
     /// listener never falls back to a truststore that was replaced.
     fn activate(&self, config: &ServerConfig, altered: &BTreeMap<String, String>) -> Result<(), String> {

@@ -7,12 +7,17 @@ use raftsman_config::{ConsoleConfig, ServerConfig, join_host_port};
 use raftsman_http::{ConsoleOptions, HttpThread};
 use raftsman_net::listener::ListeningSocket;
 
+use crate::conditions::services::Service;
 use crate::node_security::NodeSecurity;
 
-/// Starts the console, if the node has one. A failure is only logged, because the node works without a console.
+/// Starts the console, if the node has one. A failure is only reported, because the node works without a console.
 pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
     let started = try_start(config.console.as_ref()?, security, broker);
-    started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
+    let report = |error: &String| {
+        tracing::error!("this node has no console: {error}");
+        Service::Console.report_down(&broker.state().config.conditions, config.node_id, error);
+    };
+    started.inspect_err(report).ok()?
 }
 
 fn try_start(

@@ -8,10 +8,12 @@ pub mod backup;
 mod bind;
 mod certificates;
 mod check;
+mod conditions;
 mod console;
 mod directories;
 #[cfg(test)]
 mod directories_tests;
+mod disks;
 mod health_endpoint;
 mod heap;
 mod initial_controllers;
@@ -20,6 +22,7 @@ mod layout;
 mod links;
 pub mod logging;
 mod memory;
+mod mount_points;
 mod network;
 mod node_security;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Starts the listeners of the schema registry and the REST proxy. A failure is only logged, because the node works
+//! Starts the listeners of the schema registry and the REST proxy. A failure is only reported, because the node works
 //! without them and other brokers serve the same APIs.
 
 use std::io;
@@ -9,6 +9,7 @@ use raftsman_http::HttpThread;
 use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::{Setting, node};
 
+use crate::conditions::services::Service;
 use crate::console::own_address;
 use crate::node_security::NodeSecurity;
 
@@ -18,14 +19,14 @@ pub(crate) fn start_registry(
     broker: &BrokerHandle,
 ) -> Option<HttpThread> {
     let listener = config.registry.as_ref()?;
-    start("schema registry", node::SCHEMA_REGISTRY_LISTENER, listener, |socket| {
+    start(broker, Service::Registry, node::SCHEMA_REGISTRY_LISTENER, listener, |socket| {
         HttpThread::registry(socket.with_tls(security.registry.clone()), broker.state(), listener.needs_authentication)
     })
 }
 
 pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
     let (listener, options) = config.proxy.as_ref()?;
-    start("REST proxy", node::HTTP_PROXY_LISTENER, listener, |socket| {
+    start(broker, Service::Proxy, node::HTTP_PROXY_LISTENER, listener, |socket| {
         let socket = socket.with_tls(security.proxy.clone());
         let bootstrap = own_address(broker).map_err(io::Error::other)?;
         HttpThread::proxy(socket, broker.state(), bootstrap, listener.needs_authentication, options.clone())
@@ -33,17 +34,20 @@ pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker
 }
 
 fn start(
-    what: &str,
+    broker: &BrokerHandle,
+    service: Service,
     key: Setting<String>,
     RestListener { host, port, .. }: &RestListener,
     serve: impl FnOnce(ListeningSocket) -> io::Result<HttpThread>,
 ) -> Option<HttpThread> {
-    let log_failure = |error| {
+    let config = &broker.state().config;
+    let report = |error| {
+        let why = format!("{key} {} cannot be opened: {error}", join_host_port(host, *port));
         tracing::error!(
-            "this node serves no {what}: {key} {} cannot be opened: {error}; choose a free port and an address of this \
-             machine, and restart the node",
-            join_host_port(host, *port)
+            "this node serves no {}: {why}; choose a free port and an address of this machine, and restart the node",
+            service.name()
         );
+        service.report_down(&config.conditions, config.node_id.0, &why);
     };
-    ListeningSocket::bind(host, *port).and_then(serve).map_err(log_failure).ok()
+    ListeningSocket::bind(host, *port).and_then(serve).map_err(report).ok()
 }

@@ -1,35 +1,53 @@
 //! Applies dynamic broker configuration (KIP-226). Topic defaults and the rates of throttled
 //! replication are not included: the replicas read those from the metadata themselves.
 
+use std::time::Duration;
+
 use raftsman_broker::BrokerHandle;
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::SETTING_NOT_APPLIED;
 use raftsman_config::Settings;
 use raftsman_metadata::{ConfigResource, MetadataImage, Settings as Altered};
 use raftsman_settings::MissingProtection;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout_at};
 
 use crate::network::{Machine, network};
 use crate::wiring::cleaner;
+
+/// The pause before settings that could not be applied are tried again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The components with dynamic settings, and whether each has taken them.
+type Outcomes = [(&'static str, Result<(), String>); 2];
 
 /// Applies each change until the broker stops. `started` are the settings that the node was started with.
 pub(crate) async fn follow(broker: &BrokerHandle, started: &Settings) {
     let node_id = broker.health().node_id;
     let mut images = broker.state().metadata.subscribe();
     let mut applied = [Altered::new(), Altered::new()];
+    let mut retry_at = None;
     loop {
         let altered = altered(&images.borrow_and_update(), node_id);
-        if altered != applied {
+        let is_new = altered != applied;
+        if is_new || retry_at.is_some_and(|at| at <= Instant::now()) {
             let changes = altered.iter().flatten().map(|(key, value)| (&**key, &**value));
             // An earlier release accepted settings that promise unsupported protection.
-            for (key, value) in changes.clone() {
+            for (key, value) in changes.clone().filter(|_| is_new) {
                 if let Some(MissingProtection { consequence, .. }) = MissingProtection::promised_by(key, value) {
                     tracing::error!("{key} is set and protects nothing: {consequence}; delete it with kafka-configs");
                 }
             }
-            apply(broker, started.altered(changes)).await;
+            let has_succeeded = report(broker, apply(broker, started.altered(changes)).await, is_new);
+            retry_at = (!has_succeeded).then(|| Instant::now() + RETRY_INTERVAL);
             applied = altered;
         }
-        if images.changed().await.is_err() {
+        let changed = match retry_at {
+            Some(at) => timeout_at(at, images.changed()).await.unwrap_or(Ok(())),
+            None => images.changed().await,
+        };
+        if changed.is_err() {
             return;
         }
     }
@@ -43,7 +61,7 @@ fn altered(image: &MetadataImage, node_id: BrokerId) -> [Altered; 2] {
 
 /// The values were validated when they were altered, but can still fail on this machine, for example if a host name
 /// does not resolve. The previous settings then stay in effect.
-async fn apply(broker: &BrokerHandle, settings: Settings) {
+async fn apply(broker: &BrokerHandle, settings: Settings) -> Outcomes {
     let cleaner = cleaner(&settings).map_err(|error| error.to_string());
     // Resolving host names may be slow, so use a thread that shutdown does not wait for.
     let (done, looked_up) = oneshot::channel();
@@ -55,9 +73,22 @@ async fn apply(broker: &BrokerHandle, settings: Settings) {
     let network = network.and_then(|network| broker.reconfigure(&network).map_err(|error| error.to_string()));
     let replicas = &broker.state().replicas;
     let cleaner = cleaner.and_then(|cleaner| replicas.reconfigure_cleaner(cleaner).map_err(|error| error.to_string()));
-    for (of, outcome) in [("connections", network), ("the log cleaner", cleaner)] {
-        if let Err(error) = outcome {
+    [("connections", network), ("the log cleaner", cleaner)]
+}
+
+/// Returns whether all settings were applied.
+fn report(broker: &BrokerHandle, outcomes: Outcomes, is_new: bool) -> bool {
+    let config = &broker.state().config;
+    for (of, outcome) in &outcomes {
+        let Err(error) = outcome else {
+            config.conditions.clear(&SETTING_NOT_APPLIED, of);
+            continue;
+        };
+        if is_new {
             tracing::error!("cannot apply the dynamic settings of {of} on this node: {error}");
         }
+        let message = format!("broker {} cannot apply the dynamic settings of {of}: {error}", config.node_id);
+        config.conditions.raise(of, Condition::new(&SETTING_NOT_APPLIED, message));
     }
+    outcomes.iter().all(|(_, outcome)| outcome.is_ok())
 }

@@ -29,16 +29,20 @@ pub(crate) async fn warn_of_unreachable(addresses: Vec<AdvertisedAddress>) {
 
 async fn check(address: &AdvertisedAddress) -> Option<String> {
     let AdvertisedAddress { listener, host, port } = address;
-    let cause = match tokio::time::timeout(CONNECT_TIMEOUT, connect(host, *port, &Security::Plaintext)).await {
-        Ok(Ok(_)) => return None,
-        Ok(Err(error)) => error.to_string(),
-        Err(_) => format!("no response within {} s", CONNECT_TIMEOUT.as_secs()),
-    };
+    let cause = why_unreachable(host, *port).await?;
     Some(format!(
         "clients of listener {listener} are told to connect to {}, which this node itself cannot reach ({cause}): correct \
          advertised.listeners, unless a port mapping or NAT explains it",
         join_host_port(host, *port)
     ))
+}
+
+pub(crate) async fn why_unreachable(host: &str, port: u16) -> Option<String> {
+    match tokio::time::timeout(CONNECT_TIMEOUT, connect(host, port, &Security::Plaintext)).await {
+        Ok(Ok(_)) => None,
+        Ok(Err(error)) => Some(error.to_string()),
+        Err(_) => Some(format!("no response within {} s", CONNECT_TIMEOUT.as_secs())),
+    }
 }
 
 #[cfg(test)]

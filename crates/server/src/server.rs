@@ -70,10 +70,11 @@ impl Server {
             from_kafka.complete(&mut config, socket.map(|socket| socket.listener.try_clone()).transpose()?)?;
         }
         let security = NodeSecurity::load(&config)?;
+        let conditions = NodeConditions::default();
+        crate::mount_points::watch(&conditions, &config);
         let mut directories = prepare_directories(&config)?;
         remember_binding(&config);
         crate::heap::start_trimming();
-        let conditions = NodeConditions::default();
         let controller = start_controller(&config, &security, &directories, &conditions, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {
@@ -175,6 +176,7 @@ fn start_controller(
         secondary,
     )?;
     let threads = clients.threads.clone();
+    crate::conditions::connections::watch(conditions, config.node_id, &threads);
     Ok(Some(Controller::start(controller, listener, Some(clients)).inspect_err(|_| threads.stop())?))
 }
 

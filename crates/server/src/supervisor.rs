@@ -4,6 +4,7 @@ use std::thread::JoinHandle;
 use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
+use raftsman_broker::cluster::MetadataCache;
 use raftsman_conditions::NodeConditions;
 use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
@@ -12,6 +13,8 @@ use raftsman_net::runtime::{block_on, current_thread};
 use tokio::sync::{oneshot, watch};
 
 use crate::certificates::Certificates;
+use crate::conditions::sampling::Sampler;
+use crate::conditions::{connections, settings, signing_keys, voters};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};
@@ -48,6 +51,7 @@ impl Supervisor {
                         measured: self.measured(),
                         authorizer: self.security.authorizer.clone(),
                         metrics_token: self.config.metrics_token.clone(),
+                        sasl: self.security.listeners.values().filter_map(|listener| listener.sasl.clone()).collect(),
                     };
                     health_endpoint::start(host, *port, self.security.health.clone(), node);
                 }
@@ -79,16 +83,30 @@ impl Supervisor {
     /// Waits until the node fails. The caller then stops the node, so that other nodes take over immediately.
     async fn watch(&mut self) {
         let Supervisor {
-            controller, broker, directories, config, security, advertised, status, last_backup_ms, ..
+            controller,
+            broker,
+            directories,
+            config,
+            security,
+            advertised,
+            status,
+            last_backup_ms,
+            conditions,
+            http,
         } = self;
         let certificates = &security.certificates;
-        let metadata = broker.as_ref().map(|broker| broker.state().metadata.clone());
+        let metadata = broker.as_ref().map_or(&certificates.controller_metadata, |broker| &broker.state().metadata);
+        let controller_metrics = controller.as_ref().map(ControllerHandle::metrics);
+        let sampler =
+            Sampler { conditions, node: config.node_id, broker: broker.as_ref(), controller: controller_metrics, http };
         let failure = tokio::select! {
-            Err(failure) = certificates.clone().keep_current(config.clone(), metadata) => failure,
+            Err(failure) = certificates.clone().keep_current(config.clone(), metadata.clone(), conditions.clone()) => failure,
+            failure = report_conditions(sampler, config, security, metadata.clone()) => failure,
             failure = complete_start(controller.as_ref(), broker.as_ref(), certificates, directories, status, std::mem::take(advertised)) => failure,
             failure = controller_failed(controller.as_ref()) => failure,
             failure = broker_failed(broker.as_ref()) => failure,
             failure = apply_altered_settings(broker.as_ref(), &config.settings) => failure,
+            failure = crate::disks::watch(conditions, config, broker.as_ref(), controller.as_ref()) => failure,
             failure = back_up(broker.as_ref(), last_backup_ms) => failure,
         };
         status.send_modify(|status| status.failure = Some(failure));
@@ -199,6 +217,30 @@ async fn controller_failed(controller: Option<&ControllerHandle>) -> String {
         Ok(health) => health.failure.clone().unwrap_or_default(),
         Err(_) => "the controller has stopped unexpectedly: the log says why".to_owned(),
     }
+}
+
+/// Never returns.
+async fn report_conditions(
+    sampler: Sampler<'_>,
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    metadata: MetadataCache,
+) -> String {
+    let Sampler { conditions, node, broker, controller, .. } = sampler;
+    let certificates = Arc::new(security.certificates.clone());
+    conditions.watch(&certificates, move |certificates| certificates.conditions(node));
+    let node_id = Arc::new(node);
+    conditions.watch(&node_id, |node| Vec::from_iter(connections::of_accept_errors(*node)));
+    signing_keys::watch(conditions, node, &security.listeners);
+    if let Some(threads) = broker.and_then(BrokerHandle::network_threads) {
+        connections::watch(conditions, node, threads);
+    }
+    tokio::join!(
+        sampler.run(),
+        settings::follow(conditions, config, metadata),
+        voters::follow(conditions, config, controller, broker)
+    );
+    std::future::pending().await
 }
 
 /// Never returns, so that a broker that stops is reported by `broker_failed`.

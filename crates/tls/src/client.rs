@@ -10,6 +10,7 @@ use crate::identity::Identities;
 use crate::reload::{Inputs, Reloadable};
 use crate::settings::TlsSettings;
 use crate::trust::ServerVerifier;
+use crate::validity::Validity;
 
 /// The dialling side of TLS, for a node or a tool.
 #[derive(Debug)]
@@ -48,6 +49,16 @@ impl ClientTls {
     /// Like [`crate::ServerTls::check_replacement`].
     pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
         self.0.replacement(&self.for_reload(settings)).map(drop)
+    }
+
+    /// Like [`crate::ServerTls::reload_failure`].
+    pub fn reload_failure(&self) -> Option<TlsError> {
+        self.0.reload_failure()
+    }
+
+    /// Like [`crate::ServerTls::validities`].
+    pub fn validities(&self) -> Vec<Validity> {
+        self.0.current().validities()
     }
 
     /// Like [`crate::ServerTls::reload_if_changed`].

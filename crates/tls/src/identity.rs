@@ -1,7 +1,7 @@
 //! Our own keys with their chains, and the choice among them during a handshake.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use pkcs8::PrivateKeyInfoRef;
 use rustls::SignatureScheme;
@@ -12,13 +12,11 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::{CertifiedKey, SigningKey};
 use x509_parser::public_key::PublicKey;
 
-use crate::certificate::{Certificate, print_time, unix_time};
+use crate::certificate::Certificate;
 use crate::error::TlsError;
 use crate::store::KeyEntry;
 use crate::store::der::{self, BIT_STRING, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE, wrap};
-
-/// A certificate expires soon in this last part of its life, or in the last quarter if that is less.
-const SOON: Duration = Duration::from_secs(30 * 24 * 3600);
+use crate::validity::{Validity, ValidityState};
 
 /// The usable keys of a keystore; those that are valid now come first. Empty without a keystore.
 #[derive(Debug, Default)]
@@ -110,15 +108,10 @@ impl ResolvesClientCert for Identities {
 }
 
 pub(crate) fn date_warning(certificate: &Certificate<'_>, now: SystemTime) -> Option<String> {
-    let (begin, end) = (certificate.begins_at(), certificate.expires_at());
-    let soon = SOON.min(end.duration_since(begin).unwrap_or_default() / 4);
-    let (state, time, remedy) = match end.duration_since(now) {
-        _ if now < begin => ("is not valid before", begin, "check this machine's clock"),
-        Err(_) => ("has expired on", end, "renew it"),
-        Ok(left) if left < soon => ("expires soon, on", end, "renew it"),
-        Ok(_) => return None,
-    };
-    Some(format!("the certificate {} {state} {}; {remedy}", certificate.subject_name(), print_time(unix_time(time))))
+    let validity = Validity::of(certificate, false);
+    let remedy =
+        if validity.state(now) == ValidityState::NotYetValid { "check this machine's clock" } else { "renew it" };
+    Some(format!("{validity} {}; {remedy}", validity.problem(now)?))
 }
 
 /// All of these were parsed when the key was assembled.

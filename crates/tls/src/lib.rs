@@ -27,6 +27,7 @@ mod settings;
 mod store;
 mod subject;
 mod trust;
+mod validity;
 
 pub use authority::{CertificateAuthority, Issued, days_from_now};
 pub use client::ClientTls;
@@ -37,3 +38,4 @@ pub use rustls;
 pub use server::ServerTls;
 pub use settings::{ClientAuth, TlsSettings};
 pub use store::count_jks_entries;
+pub use validity::{Validity, ValidityState};

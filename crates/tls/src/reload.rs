@@ -5,7 +5,7 @@
 //! clock tick, or a retargeted symlink.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use parking_lot::{Mutex, RwLock};
@@ -18,6 +18,7 @@ use crate::identity::{Identities, date_warning};
 use crate::settings::{ClientAuth, JVM_TRUSTSTORE, TlsSettings};
 use crate::store;
 use crate::trust::Trust;
+use crate::validity::{self, Validity};
 
 /// Everything that a configuration is made of.
 #[derive(PartialEq)]
@@ -62,6 +63,7 @@ pub(crate) struct Loaded<C> {
     pub inputs: Inputs,
     pub identities: Arc<Identities>,
     pub config: Arc<C>,
+    validities: OnceLock<Vec<Validity>>,
 }
 
 type Build<C> = fn(&Inputs, Arc<Identities>) -> Result<C, TlsError>;
@@ -70,7 +72,16 @@ impl<C> Loaded<C> {
     fn new(inputs: Inputs, build: Build<C>) -> Result<Loaded<C>, TlsError> {
         let identities = Arc::new(inputs.identities()?);
         let config = Arc::new(build(&inputs, identities.clone())?);
-        Ok(Loaded { inputs, identities, config })
+        Ok(Loaded { inputs, identities, config, validities: OnceLock::new() })
+    }
+
+    pub fn validities(&self) -> Vec<Validity> {
+        let find = || {
+            // The system's CAs are left out, because reading them could block.
+            let trust = self.inputs.settings.truststore.as_ref().and_then(|_| self.inputs.trust().ok());
+            validity::of_path(self.identities.first_chain(), trust.as_ref())
+        };
+        self.validities.get_or_init(find).clone()
     }
 
     /// Whether a node with the same stores would accept this one, as a server and as a client.
@@ -149,6 +160,11 @@ impl<C> Reloadable<C> {
 
     pub fn current(&self) -> Arc<Loaded<C>> {
         self.current.read().clone()
+    }
+
+    /// Waits for a running reload.
+    pub fn reload_failure(&self) -> Option<TlsError> {
+        self.logged.lock().clone()
     }
 
     /// `None` if nothing has changed.

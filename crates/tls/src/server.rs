@@ -12,6 +12,7 @@ use crate::identity::Identities;
 use crate::reload::{Inputs, Reloadable};
 use crate::settings::{ClientAuth, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION, TlsSettings};
 use crate::trust::ClientVerifier;
+use crate::validity::Validity;
 
 /// The accepting side of TLS for one listener.
 #[derive(Debug)]
@@ -61,6 +62,16 @@ impl ServerTls {
     /// unusable it keeps the old ones, and logs the reason once.
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
         self.stores.reload_if_changed(settings)
+    }
+
+    /// Why the last [`ServerTls::reload_if_changed`] has kept the old stores. Waits for a running reload.
+    pub fn reload_failure(&self) -> Option<TlsError> {
+        self.stores.reload_failure()
+    }
+
+    /// The certificate in use, followed by its issuers up to the first one in the truststore. Reads no file.
+    pub fn validities(&self) -> Vec<Validity> {
+        self.stores.current().validities()
     }
 
     /// Why [`ServerTls::reload_if_changed`] would reject these settings.

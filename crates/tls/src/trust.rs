@@ -83,7 +83,7 @@ impl Trust {
     }
 
     /// The trusted certificates that have the name of this one's issuer.
-    fn issuers_of<'a>(&'a self, certificate: &'a Certificate<'_>) -> impl Iterator<Item = Certificate<'a>> {
+    pub fn issuers_of<'a>(&'a self, certificate: &'a Certificate<'_>) -> impl Iterator<Item = Certificate<'a>> {
         let named = self.trusted.iter().filter(|(subject, _)| subject.as_ref() == certificate.issuer().as_raw());
         named.filter_map(|(_, der)| Certificate::parse(der).ok())
     }

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::INTERNAL_TOPIC_MISSING;
 use raftsman_metadata::{MetadataImage, features};
+use raftsman_net::Streak;
 use raftsman_settings::{Setting, node};
 use tokio::sync::Mutex;
 
@@ -99,19 +102,26 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
             auto_topics::create(&ctx.state, &raftsman_types::Caller::NODE, &[(*name).into()]).await;
         }
         if !exists(&ctx.state.metadata.load()) && (last_logged.is_some() || asked_at.elapsed() >= WAIT_TIMEOUT) {
+            let why = match has_brokers {
+                true => "could not be created".to_owned(),
+                false => format!(
+                    "needs {wanted} brokers and there are {registered}; start more, or set {setting}={registered}"
+                ),
+            };
             if last_logged.is_none_or(|last| last.elapsed() > LOG_INTERVAL) {
                 *last_logged = Some(Instant::now());
-                let why = match has_brokers {
-                    true => "could not be created".to_owned(),
-                    false => format!(
-                        "needs {wanted} brokers and there are {registered}; start more, or set {setting}={registered}"
-                    ),
-                };
                 tracing::error!("{keeps} are not available: {name} {why}");
             }
-            return;
+            let message = format!("{keeps} are not available on broker {}: {name} {why}", ctx.state.config.node_id);
+            let mut condition = Condition::new(&INTERNAL_TOPIC_MISSING, message);
+            if has_brokers {
+                condition = condition.with_remedy("Find `auto-creat` in the broker's log, which has the cause");
+            }
+            // The condition ends when clients stop asking, or when another broker has created the topic.
+            return ctx.state.config.conditions.raise_for(Streak::MAX_GAP, name, condition);
         }
         // The backoff ends early if the topic appears, because another broker may create it.
         let _ = tokio::time::timeout(RETRY, images.wait_for(exists)).await;
     }
+    ctx.state.config.conditions.clear(&INTERNAL_TOPIC_MISSING, name);
 }

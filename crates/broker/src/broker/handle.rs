@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use raftsman_net::NetworkMetrics;
+use raftsman_net::{NetworkMetrics, NetworkThreads};
 use raftsman_types::{BrokerEpoch, BrokerId};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -75,6 +75,11 @@ impl BrokerHandle {
     /// The metrics of the broker's connections; `None` after shutdown.
     pub fn network(&self) -> Option<Arc<NetworkMetrics>> {
         self.parts.as_ref().map(|parts| parts.threads.metrics().clone())
+    }
+
+    /// `None` after shutdown.
+    pub fn network_threads(&self) -> Option<&Arc<NetworkThreads>> {
+        self.parts.as_ref().map(|parts| &parts.threads)
     }
 
     /// Waits until the broker is unfenced and accepts connections.

@@ -43,15 +43,17 @@ pub(super) enum LoadError {
 /// load succeeds or the shard is retired, for example because leadership moved.
 pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
     let started = Instant::now();
+    let partition = (M::TOPIC.into(), driver.at.partition);
     while !driver.is_retired() {
         match load(&runtime, driver.at, driver.leader_epoch).await {
             Ok(stored) => {
                 let ms = started.elapsed().as_millis();
                 tracing::debug!(topic = M::TOPIC, partition = driver.at.partition, ms, "coordinator loaded");
                 driver.activate(stored);
-                return;
+                break;
             }
             Err(error) => {
+                runtime.failed_loads.record(Instant::now(), partition.clone(), error.to_string());
                 let what = format!("the coordinator of {}-{} is not loaded yet", M::TOPIC, driver.at.partition);
                 if started.elapsed() < COMMIT_WAIT {
                     tracing::debug!("{what}: {error}");
@@ -62,6 +64,7 @@ pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardD
             }
         }
     }
+    runtime.failed_loads.forget(&partition);
 }
 
 async fn load<M: Machine>(

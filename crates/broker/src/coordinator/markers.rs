@@ -11,6 +11,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
+use super::failures::Failures;
 use super::{CoordinatorService, OFFSETS_TOPIC};
 use crate::peers::{Batches, Marker, Peers};
 
@@ -25,6 +26,7 @@ pub struct MarkerWriter {
     groups: CoordinatorService,
     peers: Peers,
     elsewhere: Arc<Batches<Marker>>,
+    pub(super) failures: Arc<Failures>,
 }
 
 impl MarkerWriter {
@@ -36,7 +38,8 @@ impl MarkerWriter {
         peers: Peers,
         tokio: Handle,
     ) -> MarkerWriter {
-        MarkerWriter { own_id, replicas, groups, elsewhere: Batches::new(peers.clone(), tokio), peers }
+        let elsewhere = Batches::new(peers.clone(), tokio);
+        MarkerWriter { own_id, replicas, groups, elsewhere, peers, failures: Arc::default() }
     }
 
     /// Sends the marker to the leaders of its partitions. Returns each partition's outcome once the
@@ -68,7 +71,9 @@ impl MarkerWriter {
             .into_iter()
             .map(|(leader, partitions)| self.elsewhere.ask(leader, Marker { partitions, ..marker.clone() }));
         let (here, elsewhere) = join(self.write_here(&led_here), join_all(elsewhere)).await;
-        here.into_iter().chain(elsewhere.into_iter().flatten()).chain(unled).collect()
+        let outcomes = Vec::from_iter(here.into_iter().chain(elsewhere.into_iter().flatten()).chain(unled));
+        self.failures.record_markers(&outcomes);
+        outcomes
     }
 
     /// Writes the marker into partitions that this broker leads. All markers are appended before any commit is awaited,

@@ -14,6 +14,7 @@ mod announced_commits;
 mod batches;
 mod commit_order;
 mod coordinator_log;
+pub(crate) mod failures;
 mod incident_log;
 mod loader;
 mod markers;

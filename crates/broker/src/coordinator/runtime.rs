@@ -15,6 +15,7 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::time::Instant;
 
 use super::batches::Limits;
+use super::failures::Failures;
 use super::incident_log::{IncidentLog, Line};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
@@ -52,6 +53,7 @@ pub(super) struct Runtime<M: Machine> {
     /// shard.
     pub shards_changed: Notify,
     pub loads: Semaphore,
+    pub failed_loads: Failures,
     pub metrics: CoordinatorMetrics,
     pub budgets: Arc<ClientBudgets>,
     message_max_bytes: usize,
@@ -91,6 +93,7 @@ impl<M: Machine> Runtime<M> {
             stopped: Notify::new(),
             shards_changed: Notify::new(),
             loads: Semaphore::new(MAX_CONCURRENT_LOADS),
+            failed_loads: Failures::default(),
             message_max_bytes: config.message_max_bytes,
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
             incidents: Mutex::default(),

@@ -6,6 +6,7 @@
 mod caller;
 mod connection;
 mod node;
+mod throttling;
 
 pub use caller::CallerQuotas;
 pub(crate) use connection::ConnectionQuotas;

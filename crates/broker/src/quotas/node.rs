@@ -1,9 +1,10 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use raftsman_conditions::Condition;
 use raftsman_metadata::{MetadataImage, QuotaKind};
 use raftsman_quota::{Meters, Quota, Throttled, Window};
-use raftsman_types::{Caller, MonotonicTime};
+use raftsman_types::{BrokerId, Caller, MonotonicTime};
 
 use crate::cluster::MetadataCache;
 
@@ -25,6 +26,10 @@ impl ClientQuotas {
     /// The most recently throttled clients, for metrics.
     pub fn throttled(&self) -> Vec<Throttled> {
         self.meters.throttled(self.now())
+    }
+
+    pub(crate) fn condition(&self, broker: BrokerId) -> Option<Condition> {
+        super::throttling::condition(broker, &self.throttled(), self.now())
     }
 
     /// Charges a new connection to the `connection_creation_rate` quota of its IP address.

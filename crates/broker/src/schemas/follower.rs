@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::REGISTRY_FAILING;
 use raftsman_metadata::MetadataImage;
 use raftsman_records::{BatchError, split_batches};
 use raftsman_rpc::schemas::{Position, ReadReply};
@@ -24,6 +26,9 @@ const QUIET: Duration = Duration::from_millis(20);
 const RELOAD_AFTER: Duration = Duration::from_secs(600);
 /// How long to wait for the controllers to confirm that `_schemas` does not exist.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
+
+/// The subject of the condition about failed reads.
+const READING: &str = "reading";
 
 /// The state that the follower task publishes to readers of the registry.
 #[derive(Default)]
@@ -59,7 +64,9 @@ pub(super) async fn run(service: SchemaService) {
     loop {
         let asked = *follower.refresh_requests.borrow_and_update();
         let Err(failure) = follower.step(asked).await else {
-            failing_since = None;
+            if failing_since.take().is_some() {
+                follower.service.0.config.conditions.clear(&REGISTRY_FAILING, READING);
+            }
             if std::mem::take(&mut is_logged) {
                 tracing::info!("the schema registry is available again");
             }
@@ -71,6 +78,7 @@ pub(super) async fn run(service: SchemaService) {
             tracing::warn!("the schema registry is not available: {failure}");
             is_logged = true;
         }
+        follower.report(&failure);
         follower.is_complete = false;
         follower.service.0.progress.send_modify(|progress| {
             if is_unfit {
@@ -84,6 +92,17 @@ pub(super) async fn run(service: SchemaService) {
 }
 
 impl Follower {
+    /// A broker that serves no registry is not affected, because `_schemas` may belong to another registry. Health checks
+    /// report a missing leader and a broker that has not joined anyway.
+    fn report(&self, failure: &Unavailable) {
+        let config = &self.service.0.config;
+        if !config.serves_schemas || matches!(failure, Unavailable::NotJoined | Unavailable::NoLeader) {
+            return config.conditions.clear(&REGISTRY_FAILING, READING);
+        }
+        let message = format!("broker {} cannot load the schemas: {failure}", config.node_id);
+        config.conditions.raise_after(WAIT_TIMEOUT, READING, Condition::new(&REGISTRY_FAILING, message));
+    }
+
     /// Reads once from the leader of `_schemas`, and applies the records. If this broker has caught up, waits for new
     /// records, a refresh request or a leader change. `asked` is the number of the latest refresh request.
     async fn step(&mut self, asked: u64) -> Result<(), Unavailable> {

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::REGISTRY_FAILING;
 use raftsman_metadata::Resource;
 use raftsman_schemas::registry::{Decision, Record, Registry, Request, Response, Right, TOPIC, decide};
 use raftsman_types::Caller;
@@ -22,6 +24,9 @@ const SMALL_BODY_BYTES: usize = 16 << 10;
 const LARGE_BODY_BYTES: usize = 256 << 10;
 /// After a change is committed, how long the response waits for this broker's copy of the registry to show the change.
 const READ_BACK: Duration = Duration::from_secs(1);
+/// The subject of the condition about failed writes, and how long that lasts unless a later write succeeds.
+const WRITING: &str = "writing";
+const FAILED_WRITE_SHOWN: Duration = Duration::from_secs(20);
 /// The client ID under which quotas apply to the registry's clients.
 const CLIENT_ID: &str = "raftsman-schema-registry";
 
@@ -134,7 +139,10 @@ impl SchemaService {
             let location = locate(&images.borrow_and_update().clone(), &self.0.config);
             let failure = match location {
                 Ok(Some(location)) => match timeout_at(deadline, self.change_at(location.leader, caller, rest)).await {
-                    Ok(Ok(response)) => return Ok(response),
+                    Ok(Ok(response)) => {
+                        self.0.config.conditions.clear(&REGISTRY_FAILING, WRITING);
+                        return Ok(response);
+                    }
                     Ok(Err(failure)) => failure,
                     Err(_) => ChangeError::Unknown(format!("broker {} did not respond in time", location.leader)),
                 },
@@ -150,6 +158,11 @@ impl SchemaService {
             // not idempotent, so it is unsafe to retry.
             if (may_be_written && rest.method == "DELETE") || Instant::now() >= deadline {
                 let (ChangeError::NotWritten(why) | ChangeError::Unknown(why)) = failure;
+                if Instant::now() >= deadline {
+                    let message = format!("broker {} cannot write to {TOPIC}: {why}", self.0.config.node_id);
+                    let condition = Condition::new(&REGISTRY_FAILING, message);
+                    self.0.config.conditions.raise_for(FAILED_WRITE_SHOWN, WRITING, condition);
+                }
                 return Err(match may_be_written {
                     true => Response::error(500, 50002, &format!("The change may or may not be in {TOPIC}: {why}")),
                     false => Response::error(500, 50001, &format!("The change was not written to {TOPIC}: {why}")),

@@ -162,6 +162,19 @@ impl Settings {
         }
     }
 
+    /// The warnings about keys that are probably meant to have an effect. Keys that only matter to Kafka, to a JVM or to
+    /// another image are left out.
+    pub fn mistakes(&self) -> Vec<Warning> {
+        let is_mistake = |warning: &Warning| match warning {
+            Warning::UnknownKey { similar, .. } => similar.is_some(),
+            Warning::OnlyRunning { .. } => true,
+            Warning::NoEffect { .. } | Warning::Assumed(_) => false,
+        };
+        let invalid =
+            self.given.iter().filter_map(|(key, (value, from))| ignored_by_topics(in_file(key)?, value, from));
+        self.warnings().into_iter().filter(is_mistake).chain(invalid).collect()
+    }
+
     fn warnings(&self) -> Vec<Warning> {
         let mut warnings = Vec::new();
         if self.has_file() && self.given.is_empty() {
@@ -176,7 +189,10 @@ impl Settings {
                 None if is_provider_key(&key) || listener::without_mechanism(&key) == JAAS => {}
                 None if LEGACY_QUOTAS.iter().any(|(legacy, _)| *legacy == key) => {}
                 None => {
-                    let similar = ConfigKey::similar_to(&key);
+                    // A topic's `retention.ms` is a node's `log.retention.ms`.
+                    let of_node = ConfigKey::of_node(&format!("log.{key}")).map(|known| known.name);
+                    let of_node = of_node.filter(|name| TopicConfig::defaulted_by(name).is_some());
+                    let similar = ConfigKey::similar_to(&key).or(of_node);
                     warnings.push(Warning::UnknownKey { key, from, similar });
                 }
                 Some(known) if known.update == ConfigUpdate::OnlyRunning => {

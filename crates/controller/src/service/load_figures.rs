@@ -26,16 +26,28 @@ const VERSION: i16 = 4;
 
 type Surveyed = (Instant, Arc<LoadFigures>);
 
+/// Why the last survey lacks a broker's figures. Clones share their state.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SurveyFailure(Arc<Mutex<Option<(Instant, String)>>>);
+
+impl SurveyFailure {
+    /// `None` as well once the surveys have ended, because the balancer is off or another controller is active.
+    pub fn current(&self) -> Option<String> {
+        self.0.lock().clone().filter(|(at, _)| at.elapsed() < 2 * VALID_FOR).map(|(_, cause)| cause)
+    }
+}
+
 /// Collects and caches the brokers' replica sizes and disk usage. Clones share the cache.
 #[derive(Clone)]
 pub(crate) struct LoadSurvey {
     security: Security,
     last: Arc<Mutex<Option<Surveyed>>>,
+    pub failure: SurveyFailure,
 }
 
 impl LoadSurvey {
     pub fn new(security: Security) -> LoadSurvey {
-        LoadSurvey { security, last: Arc::default() }
+        LoadSurvey { security, last: Arc::default(), failure: SurveyFailure::default() }
     }
 
     /// Returns the replica sizes and disk usage of all brokers that respond. A partition's size is the size of its
@@ -48,24 +60,26 @@ impl LoadSurvey {
         }
         let present = image.brokers.values().filter(|broker| broker.state == BrokerState::Unfenced);
         let asked = present.map(async |broker| match timeout(RESPONSE_TIMEOUT, self.ask(image, broker)).await {
-            Ok(Ok(response)) => Some((broker, response)),
-            Ok(Err(error)) => {
-                tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: {error}");
-                None
-            }
-            Err(_) => {
-                tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: no response");
-                None
-            }
+            Ok(response) => (broker, response.map_err(|error| error.to_string())),
+            Err(_) => (broker, Err("no response".to_owned())),
         });
         let mut figures = LoadFigures::default();
-        for surveyed in join_all(asked).await {
-            let Some((broker, response)) = surveyed else { continue };
+        let mut failure = None;
+        for (broker, response) in join_all(asked).await {
+            let response = match response {
+                Ok(response) => response,
+                Err(cause) => {
+                    tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: {cause}");
+                    failure = Some((Instant::now(), format!("broker {}: {cause}", broker.id)));
+                    continue;
+                }
+            };
             add(&mut figures, image, broker, &response);
             // Yield after each broker's response, so that this loop does not delay the streams that send metadata to
             // the brokers. They run on the same thread.
             tokio::task::yield_now().await;
         }
+        *self.failure.0.lock() = failure;
         let figures = Arc::new(figures);
         *self.last.lock() = Some((Instant::now(), figures.clone()));
         figures

@@ -244,7 +244,7 @@ fn node(authorizer: Authorizer, token: Option<&str>) -> NodeHandles {
         controller: None,
         proxy: None,
     };
-    NodeHandles { status, measured, authorizer, metrics_token: token.map(BearerToken::new) }
+    NodeHandles { status, measured, authorizer, metrics_token: token.map(BearerToken::new), sasl: Vec::new() }
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ pub(crate) mod held;
 pub(crate) mod pending_authentications;
 mod per_address;
 mod semaphore;
+pub(crate) mod shortage;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -17,6 +18,7 @@ use crate::limits::creation_rate::CreationRate;
 use crate::limits::held::HeldConnections;
 use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
+use crate::limits::shortage::{ConnectionLimit, ConnectionUsage, Shortages};
 use crate::{LimitsOfListener, NetworkConfig};
 
 /// How many of the connection slots reserved for brokers one IP address may use, but never more than half of them.
@@ -37,6 +39,7 @@ pub(crate) struct ConnectionLimits {
     all: PerAddress,
     in_reserved_slot: PerAddress,
     pub(crate) held: HeldConnections,
+    pub(crate) shortages: Shortages,
     /// The limiters by lowercase listener name.
     listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
 }
@@ -48,6 +51,11 @@ pub(crate) struct ListenerLimiter {
 }
 
 impl ListenerLimiter {
+    /// The limit for which a new connection has to wait, if it has to wait.
+    pub(crate) fn scarcest_limit(&self) -> ConnectionLimit {
+        if self.permits.available() == 0 { ConnectionLimit::Listener } else { ConnectionLimit::Total }
+    }
+
     fn new(limits: LimitsOfListener) -> Arc<ListenerLimiter> {
         let rate = CreationRate::new(limits.max_connection_creation_rate);
         Arc::new(ListenerLimiter { permits: ResizableSemaphore::new(limits.max_connections), rate })
@@ -72,24 +80,26 @@ pub(crate) struct AcceptPermit {
     /// The permits that the connection holds. An ordinary connection holds one of the broker-wide limit and one of its
     /// listener's limit. A connection in a slot reserved for brokers holds only that slot's permit.
     slots: (Permit, Option<Permit>),
-    for_brokers: bool,
+    /// Set for a slot that is reserved for brokers: the limit that left no ordinary slot.
+    reserved_because: Option<ConnectionLimit>,
 }
 
 /// One connection's share of the connection limits (its slot), released on drop.
 pub(crate) struct ConnectionPermit {
     _counted: Box<dyn Send>,
-    is_for_brokers: bool,
+    /// See [`AcceptPermit::reserved_because`].
+    pub(crate) reserved_because: Option<ConnectionLimit>,
 }
 
 impl ConnectionPermit {
     /// Wraps a permit that [`ConnectionLimits`] did not issue, such as that of the controller listener.
     pub(crate) fn counted_elsewhere(place: Box<dyn Send>) -> ConnectionPermit {
-        ConnectionPermit { _counted: place, is_for_brokers: false }
+        ConnectionPermit { _counted: place, reserved_because: None }
     }
 
     /// Whether the slot is reserved for brokers.
     pub(crate) fn is_for_brokers(&self) -> bool {
-        self.is_for_brokers
+        self.reserved_because.is_some()
     }
 }
 
@@ -105,6 +115,7 @@ impl ConnectionLimits {
             all: PerAddress::default(),
             in_reserved_slot: PerAddress::default(),
             held: HeldConnections::new(config.max_connections),
+            shortages: Shortages::default(),
         }
     }
 
@@ -144,52 +155,65 @@ impl ConnectionLimits {
     /// Waits until a listener may serve another connection. `with_brokers` is true for the inter-broker listener, which
     /// can also use the slots reserved for brokers.
     pub(crate) async fn accept_permit(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<AcceptPermit> {
+        let reserved_because = Some(listener.scarcest_limit());
         // Take the listener's permit first, so that a full listener holds no broker-wide permit while it waits.
         let for_clients = async {
             let own = listener.permits.take().await?;
-            Some(AcceptPermit { slots: (self.clients.take().await?, Some(own)), for_brokers: false })
+            Some(AcceptPermit { slots: (self.clients.take().await?, Some(own)), reserved_because: None })
         };
         tokio::select! {
             biased;
             // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although an ordinary
             // permit is free. The next branch would then win, and give a slot reserved for brokers to a client.
             permit = tokio::task::unconstrained(for_clients) => permit,
-            permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
+            permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), reserved_because }),
         }
     }
 
-    /// Applies `max.connections.per.ip` to an accepted connection. Returns the connection's permit, or `None` to reject
-    /// it. On the inter-broker listener (`with_brokers`), a connection over the limit may take a slot reserved for
-    /// brokers, because the peer may be a broker.
-    pub(crate) fn admit(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
+    /// Applies `max.connections.per.ip` to an accepted connection. On the inter-broker listener (`with_brokers`), a
+    /// connection over the limit may take a slot reserved for brokers, because the peer may be a broker.
+    ///
+    /// # Errors
+    /// The limit because of which the connection must be rejected.
+    pub(crate) fn admit(
+        &self,
+        address: IpAddr,
+        permit: AcceptPermit,
+        with_brokers: bool,
+    ) -> Result<ConnectionPermit, ConnectionLimit> {
+        if let Some(reached) = permit.reserved_because {
+            return self.in_reserved_slot(address, permit).ok_or(reached);
+        }
         let limit = {
             let per_ip = self.per_ip.read();
             per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
         };
-        if !permit.for_brokers {
-            if let Some(of_address) = self.all.count(address, limit) {
-                return Some(ConnectionPermit {
-                    _counted: Box::new((permit.slots, of_address)),
-                    is_for_brokers: false,
-                });
-            }
-            if !with_brokers {
-                return None;
-            }
-            return self.admit_broker(address);
+        if let Some(of_address) = self.all.count(address, limit) {
+            return Ok(ConnectionPermit { _counted: Box::new((permit.slots, of_address)), reserved_because: None });
         }
-        self.in_reserved_slot(address, permit)
+        let reached = if limit == 0 { ConnectionLimit::BannedAddress } else { ConnectionLimit::PerAddress };
+        with_brokers.then(|| self.admit_broker(address, reached)).flatten().ok_or(reached)
     }
 
     /// Takes a slot reserved for brokers, if one is free.
-    pub(crate) fn admit_broker(&self, address: IpAddr) -> Option<ConnectionPermit> {
-        self.in_reserved_slot(address, AcceptPermit { slots: (self.brokers.try_take()?, None), for_brokers: true })
+    pub(crate) fn admit_broker(&self, address: IpAddr, reached: ConnectionLimit) -> Option<ConnectionPermit> {
+        let permit = AcceptPermit { slots: (self.brokers.try_take()?, None), reserved_because: Some(reached) };
+        self.in_reserved_slot(address, permit)
     }
 
     fn in_reserved_slot(&self, address: IpAddr, permit: AcceptPermit) -> Option<ConnectionPermit> {
+        let AcceptPermit { slots, reserved_because } = permit;
         let of_brokers = self.in_reserved_slot.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
-        Some(ConnectionPermit { _counted: Box::new((permit.slots, of_address, of_brokers)), is_for_brokers: true })
+        Some(ConnectionPermit { _counted: Box::new((slots, of_address, of_brokers)), reserved_because })
+    }
+
+    pub(crate) fn usage(&self) -> Vec<ConnectionUsage> {
+        let listeners = self.listeners.lock();
+        let of_listeners = listeners.iter().map(|(name, listener)| (Some(name.clone()), &listener.permits));
+        let all = std::iter::once((None, &self.clients)).chain(of_listeners);
+        all.map(|(listener, permits)| ConnectionUsage { listener, open: permits.taken(), limit: permits.size() })
+            .collect()
     }
 }
 
@@ -204,7 +228,7 @@ mod tests {
         let (listener, mut places) = (limits.of_listener("A"), Vec::new());
         for (last, admitted) in [(1, true), (1, true), (1, true), (1, false), (2, true), (2, true)] {
             let permit = limits.accept_permit(&listener, true).await.expect("there is room");
-            let place = limits.admit([192, 0, 2, last].into(), permit, true);
+            let place = limits.admit([192, 0, 2, last].into(), permit, true).ok();
             assert_eq!(place.is_some(), admitted, "after {}", places.len());
             places.extend(place);
         }
@@ -212,7 +236,7 @@ mod tests {
         assert_eq!(for_brokers, [false, true, true, true, true]);
         places.truncate(2);
         let permit = limits.accept_permit(&listener, true).await.expect("there is room again");
-        assert!(limits.admit([192, 0, 2, 1].into(), permit, true).is_some());
+        assert!(limits.admit([192, 0, 2, 1].into(), permit, true).is_ok());
     }
 
     #[tokio::test]
@@ -232,7 +256,7 @@ mod tests {
         };
         let first = permit(&outside, false).await;
         assert!(first.is_some() && permit(&outside, false).await.is_none() && permit(&inside, false).await.is_some());
-        assert!(permit(&outside, true).await.is_some_and(|permit| permit.for_brokers));
+        assert!(permit(&outside, true).await.is_some_and(|it| it.reserved_because == Some(ConnectionLimit::Listener)));
         limits.reconfigure(&config(2));
         let second = permit(&outside, false).await;
         assert!(second.is_some() && permit(&outside, false).await.is_none());

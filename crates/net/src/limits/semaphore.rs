@@ -59,6 +59,14 @@ impl ResizableSemaphore {
         self.semaphore.available_permits()
     }
 
+    pub(crate) fn size(&self) -> usize {
+        *self.size.lock()
+    }
+
+    pub(crate) fn taken(&self) -> usize {
+        (self.size() + self.surplus.load(Ordering::Acquire)).saturating_sub(self.available())
+    }
+
     /// Whether more than half of the permits are taken.
     pub(crate) fn is_crowded(&self) -> bool {
         let size = *self.size.lock();

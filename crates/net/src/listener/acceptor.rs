@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use raftsman_tls::ServerTls;
 use raftsman_types::{Backoff, LogLimiter};
 use socket2::{SockRef, TcpKeepalive};
@@ -12,6 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::socket::ListeningSocket;
 use crate::clock::monotonic_time;
 use crate::dispatcher::Peer;
+use crate::streak::Streak;
 use crate::stream::Stream;
 
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(10), max: Duration::from_secs(1) };
@@ -19,6 +21,23 @@ const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(10), max: Dura
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// EMFILE and ENFILE: the process or the whole system can open no more files.
 const NO_MORE_FILES: [i32; 2] = [24, 23];
+
+/// All listeners share this, because the usual cause is the process's limit of open files.
+static ACCEPT_ERRORS: Mutex<Option<(Streak, String)>> = Mutex::new(None);
+
+/// The last error and the time since the first, if this process keeps failing to accept connections.
+pub fn lasting_accept_error() -> Option<(String, Duration)> {
+    let (streak, error) = ACCEPT_ERRORS.lock().clone()?;
+    Some((error, streak.lasting(Instant::now())?))
+}
+
+fn record_accept_error(error: &io::Error) {
+    let now = Instant::now();
+    let mut errors = ACCEPT_ERRORS.lock();
+    let (streak, last) = errors.get_or_insert((Streak::new(now), String::new()));
+    streak.record(now);
+    *last = error.to_string();
+}
 
 /// The behavior of one kind of listener: how it limits connections, and how it serves an admitted connection.
 pub(super) trait Protocol: Send {
@@ -110,6 +129,7 @@ impl Acceptor {
             if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
                 continue;
             }
+            record_accept_error(&error);
             if let Some(spare) = spare
                 && backoff == BACKOFF.max
                 && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code))

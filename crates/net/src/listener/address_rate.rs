@@ -16,6 +16,7 @@ use super::acceptor::{Protocol, Rejection, Retry};
 use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::held::Hold;
+use crate::limits::shortage::ConnectionLimit;
 use crate::metrics::ListenerMetrics;
 use crate::runtime::boxed;
 use crate::stream::Stream;
@@ -29,6 +30,7 @@ const TOO_FAST: Rejection = Rejection {
 #[derive(Clone)]
 pub(super) struct AddressRate<P> {
     pub inner: P,
+    pub name: Arc<str>,
     pub threads: Arc<NetworkThreads>,
     pub with_brokers: bool,
     pub metrics: Arc<ListenerMetrics>,
@@ -82,8 +84,10 @@ impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
     }
 
     fn admit_if_broker(&self, address: IpAddr) -> Result<ConnectionPermit, Rejection> {
-        let permit = self.with_brokers.then(|| self.threads.limits().admit_broker(address)).flatten();
+        let limits = self.threads.limits();
+        let permit = self.with_brokers.then(|| limits.admit_broker(address, ConnectionLimit::AddressRate)).flatten();
         permit.ok_or_else(|| {
+            limits.shortages.record_rejection(&self.name, ConnectionLimit::AddressRate, address);
             self.metrics.rejected.add(1);
             TOO_FAST
         })

@@ -12,6 +12,7 @@ use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use super::address_rate::AddressRate;
 use crate::connection::grpc::GrpcService;
 use crate::dispatcher::Peer;
+use crate::limits::shortage::ConnectionLimit;
 use crate::limits::{ConnectionPermit, ListenerLimiter};
 use crate::listener_security::ListenerSecurity;
 use crate::stream::Stream;
@@ -35,12 +36,14 @@ pub async fn serve_broker(
     let metrics = threads.metrics().listener(&acceptor.name);
     let with_brokers = grpc.is_some();
     let listener = ListenerState::new(security, grpc.map(Http2::OnNetworkThread), metrics.clone());
-    let inner = BrokerProtocol { threads: threads.clone(), listener, limiter };
-    acceptor.run(AddressRate { inner, threads, with_brokers, metrics }).await;
+    let name = acceptor.name.clone();
+    let inner = BrokerProtocol { name: name.clone(), threads: threads.clone(), listener, limiter };
+    acceptor.run(AddressRate { inner, name, threads, with_brokers, metrics }).await;
 }
 
 #[derive(Clone)]
 struct BrokerProtocol {
+    name: Arc<str>,
     threads: Arc<NetworkThreads>,
     listener: Arc<ListenerState>,
     limiter: Arc<ListenerLimiter>,
@@ -68,13 +71,16 @@ impl Protocol for BrokerProtocol {
         pending.make_space(if with_brokers { most } else { share.min(most) }, handshakes).await;
         // Take the permit only now that a connection is accepted. An idle listener then holds no connection slot that
         // another listener could use.
-        let permit = limits.accept_permit(&self.limiter, with_brokers).await;
-        tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
-        let place = permit.and_then(|permit| limits.admit(address, permit, with_brokers));
-        if place.is_none() {
+        let permit = limits.accept_permit(&self.limiter, with_brokers);
+        let permit = limits.shortages.wait(&self.name, self.limiter.scarcest_limit(), permit).await;
+        let turns = async { tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn()) };
+        limits.shortages.wait(&self.name, ConnectionLimit::CreationRate, turns).await;
+        let place = permit.ok_or(ConnectionLimit::Total).and_then(|permit| limits.admit(address, permit, with_brokers));
+        place.map_err(|limit| {
             self.listener.metrics.rejected.add(1);
-        }
-        place.ok_or(TOO_MANY)
+            limits.shortages.record_rejection(&self.name, limit, address);
+            TOO_MANY
+        })
     }
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, place: ConnectionPermit) -> io::Result<ControlFlow<()>> {

@@ -19,6 +19,7 @@ use super::controller_connection::GrpcConnection;
 use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
+use crate::limits::shortage::ConnectionLimit;
 use crate::listener_security::ListenerSecurity;
 use crate::runtime::boxed;
 use crate::stream::Stream;
@@ -68,7 +69,9 @@ pub async fn serve_controller(
         let listener = ListenerState::new(security, Some(http2), threads.metrics().listener(&acceptor.name));
         (threads, listener)
     });
-    let accepting = acceptor.run(ControllerProtocol { limiter, servers: Servers { grpc, kafka }, new: JoinSet::new() });
+    let name = acceptor.name.clone();
+    let accepting =
+        acceptor.run(ControllerProtocol { name, limiter, servers: Servers { grpc, kafka }, new: JoinSet::new() });
     let serving = tonic::transport::Server::builder()
         .max_concurrent_streams(MAX_STREAMS)
         .add_routes(routes)
@@ -96,6 +99,7 @@ fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
 }
 
 struct ControllerProtocol {
+    name: Arc<str>,
     limiter: Arc<ControllerLimiter>,
     servers: Servers,
     /// The tasks of new connections whose first bytes have not yet shown their protocol. `limiter` bounds their number.
@@ -111,7 +115,11 @@ impl Protocol for ControllerProtocol {
     /// Admits or rejects a connection immediately. Waiting for a slot would make the cluster's own nodes queue behind
     /// other clients.
     async fn admit(&mut self, address: IpAddr) -> Result<ControllerPermit, Rejection> {
-        self.limiter.admit(address).ok_or(TOO_MANY)
+        let permit = self.limiter.admit(address);
+        if let (None, Some((threads, _))) = (&permit, &self.servers.kafka) {
+            threads.limits().shortages.record_rejection(&self.name, ConnectionLimit::Controller, address);
+        }
+        permit.ok_or(TOO_MANY)
     }
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, permit: ControllerPermit) -> io::Result<ControlFlow<()>> {

@@ -14,7 +14,7 @@ mod relay;
 mod reserved_port;
 mod socket;
 
-pub use acceptor::Acceptor;
+pub use acceptor::{Acceptor, lasting_accept_error};
 pub use broker::serve_broker;
 pub use controller::serve_controller;
 pub use http::{HttpLimits, IsEncrypted, serve_http};

@@ -14,4 +14,4 @@ pub(crate) use authenticator::{Authenticator, Step};
 pub use server::{SaslServer, SaslSettings, TokenRejection};
 #[cfg(test)]
 pub(crate) use signing_keys::REFETCH_PAUSE;
-pub use signing_keys::{KeySource, KeysAtStartup};
+pub use signing_keys::{KeyFailure, KeySource, KeysAtStartup};

@@ -12,7 +12,7 @@ use raftsman_types::{ScramMechanism, UserGroups};
 use tokio::sync::Semaphore;
 
 use super::audit::{Attempt, AuthenticationLog};
-use super::signing_keys::{KeySource, SigningKeys};
+use super::signing_keys::{KeyFailure, KeySource, SigningKeys};
 use crate::clock::wall_time;
 use crate::dial::SaslCredentials;
 use crate::handshake_threads::HTTP_HANDSHAKES;
@@ -292,6 +292,11 @@ impl SaslServer {
     /// Whether the listener needs its OAuth provider's signing keys, but has not been able to fetch them yet.
     pub fn awaits_keys(&self) -> bool {
         self.keys.as_ref().is_some_and(|keys| keys.current().is_none())
+    }
+
+    /// Why the last attempt to fetch the signing keys has not succeeded.
+    pub fn key_failure(&self) -> Option<KeyFailure> {
+        self.keys.as_ref()?.failure()
     }
 
     pub(super) fn step(&self, auth: ServerAuthenticator, message: &[u8]) -> ServerStep {

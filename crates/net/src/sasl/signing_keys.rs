@@ -1,8 +1,9 @@
 //! An OAuth provider's signing keys (JWKS), refreshed by a dedicated thread.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use raftsman_sasl::KeySet;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
@@ -33,10 +34,23 @@ pub enum KeysAtStartup {
     InBackground,
 }
 
+/// The signing keys could not be fetched yet, or not again.
+#[derive(Debug, Clone)]
+pub struct KeyFailure {
+    /// Names the provider, and has no secret.
+    pub error: String,
+    /// Whether the first fetch is still running.
+    pub is_pending: bool,
+    pub since: Instant,
+}
+
+type SharedFailure = Arc<Mutex<Option<KeyFailure>>>;
+
 /// The current keys. Dropping this value stops the refresh thread.
 pub(super) struct SigningKeys {
     current: watch::Receiver<Option<Arc<KeySet>>>,
     refetch: mpsc::Sender<()>,
+    failure: SharedFailure,
 }
 
 impl SigningKeys {
@@ -50,15 +64,23 @@ impl SigningKeys {
             }
             first => first.transpose()?,
         };
+        let error = format!("{}: no response yet", source.provider);
+        let failure = first.is_none().then(|| KeyFailure { error, is_pending: true, since: Instant::now() });
+        let failure = Arc::new(Mutex::new(failure));
+        let shared = failure.clone();
         let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);
         let started =
             std::thread::Builder::new().name("jwks".to_owned()).spawn(move || match current_thread().build() {
-                Ok(runtime) => block_on(&runtime, source.follow(&publish, wanted)),
+                Ok(runtime) => block_on(&runtime, source.follow(&publish, &shared, wanted)),
                 Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
             });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
-        Ok(SigningKeys { current, refetch })
+        Ok(SigningKeys { current, refetch, failure })
+    }
+
+    pub fn failure(&self) -> Option<KeyFailure> {
+        self.failure.lock().clone()
     }
 
     pub fn current(&self) -> Option<Arc<KeySet>> {
@@ -78,11 +100,20 @@ impl KeySource {
         keys.map(Arc::new).map_err(|why| self.provider.unusable(why))
     }
 
-    async fn follow(&self, publish: &watch::Sender<Option<Arc<KeySet>>>, mut wanted: mpsc::Receiver<()>) {
+    async fn follow(
+        &self,
+        publish: &watch::Sender<Option<Arc<KeySet>>>,
+        failure: &SharedFailure,
+        mut wanted: mpsc::Receiver<()>,
+    ) {
         let pause = REFETCH_PAUSE.min(self.refresh);
         let mut wait = if publish.borrow().is_some() { self.refresh } else { Duration::ZERO };
         while timeout(wait, wanted.recv()).await != Ok(None) {
-            wait = match self.fetch().await {
+            let fetched = self.fetch().await;
+            let since = failure.lock().as_ref().map_or_else(Instant::now, |earlier| earlier.since);
+            let error = fetched.as_ref().err().map(ToString::to_string);
+            *failure.lock() = error.map(|error| KeyFailure { error, is_pending: false, since });
+            wait = match fetched {
                 Ok(keys) => {
                     if publish.send_replace(Some(keys.clone())) != Some(keys) {
                         tracing::info!("the keys of {} have changed", self.provider);

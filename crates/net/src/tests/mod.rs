@@ -131,7 +131,7 @@ pub(super) struct Net {
     log: Arc<Log>,
     pub(super) address: SocketAddr,
     pub(super) budget: Arc<ByteBudget>,
-    threads: Arc<NetworkThreads>,
+    pub(super) threads: Arc<NetworkThreads>,
     runtime: tokio::runtime::Runtime,
 }
 

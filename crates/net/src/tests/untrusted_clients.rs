@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tower::util::BoxCloneSyncService;
 
 use super::{Net, config, eventually, frame_of, is_closed, request, response, serve, serve_with};
-use crate::NetworkConfig;
+use crate::{ConnectionLimit, LimitEffect, NetworkConfig};
 
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// An empty SETTINGS frame, with which HTTP/2 clients and servers begin.
@@ -189,4 +189,24 @@ fn an_exhausted_budget_is_reclaimed_from_stalled_clients() {
     large.resize(4 + (1 << 20), 0);
     good.write_all(&large).unwrap();
     assert_eq!(response(&mut good)[..2], [b'e', 9]);
+}
+
+#[test]
+fn the_limit_that_keeps_a_client_out_is_recorded() {
+    let rejects = LimitEffect::Rejects([127, 0, 0, 1].into());
+    let full = NetworkConfig { max_connections: 0, ..config() };
+    let per_ip = |max_connections_per_ip| NetworkConfig { max_connections_per_ip, ..config() };
+    let paused = NetworkConfig { max_connection_creation_rate: 0, ..config() };
+    for (net, limit, effect) in [
+        (serve(full.clone()), ConnectionLimit::Total, LimitEffect::LocksOut),
+        (with_grpc(full), ConnectionLimit::Total, LimitEffect::LocksOut),
+        (serve(per_ip(0)), ConnectionLimit::BannedAddress, rejects),
+        (with_grpc(per_ip(1)), ConnectionLimit::PerAddress, rejects),
+        (serve(paused), ConnectionLimit::CreationRate, LimitEffect::Delays),
+    ] {
+        let (_first, mut second) = (net.connect(), net.connect());
+        // A rejected connection may be closed already.
+        let _ = second.write_all(&request(b'e', 1));
+        eventually(&format!("{limit:?}"), || net.threads.limits().shortages.has_recorded(limit, effect));
+    }
 }

@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::task::LocalSet;
@@ -19,6 +19,7 @@ use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::Dispatcher;
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
+use crate::limits::shortage::{ConnectionUsage, Shortage};
 use crate::metrics::NetworkMetrics;
 use crate::runtime::current_thread;
 use crate::stream::OpenSockets;
@@ -100,6 +101,20 @@ impl NetworkThreads {
 
     pub fn metrics(&self) -> &Arc<NetworkMetrics> {
         &self.shared.metrics
+    }
+
+    /// The limits that keep rejecting or delaying new connections, sorted by listener and limit.
+    pub fn shortages(&self) -> Vec<Shortage> {
+        self.shared.limits.shortages.lasting(Instant::now())
+    }
+
+    pub fn connection_usage(&self) -> Vec<ConnectionUsage> {
+        self.shared.limits.usage()
+    }
+
+    /// Whether `queued.max.request.bytes` is exhausted at this moment.
+    pub fn lacks_request_memory(&self) -> bool {
+        self.shared.budget.is_spent()
     }
 
     pub(crate) fn dispatcher(&self) -> &dyn Dispatcher {

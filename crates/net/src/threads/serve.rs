@@ -125,6 +125,9 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
         Ok(served) => served,
         Err(end) => return listener.log_end(&peer, &end, false),
     };
+    if let (End::Full, Some(limit)) = (&end, place.reserved_because) {
+        shared.limits.shortages.record_rejection(&peer.listener, limit, peer.address.ip());
+    }
     let (End::Frame(FrameError::Http2Preface), Some(http2)) = (&end, &listener.http2) else {
         return listener.log_end(&peer, &end, identity.is_known());
     };

@@ -158,3 +158,17 @@ fn an_authority_goes_on_from_its_files() {
         "does not belong",
     );
 }
+
+#[test]
+fn the_validities_include_the_issuing_ca_and_no_other() {
+    let [issuing, other] =
+        ["issuing", "other"].map(|name| CertificateAuthority::create(name, days_from_now(9)).unwrap());
+    let issued = issuing.issue("node", &["localhost"], days_from_now(1)).unwrap();
+    let tls = server(&[
+        &format!("keystore.key={}", issued.key_pem),
+        &format!("keystore.certificate.chain={}", issued.certificate_pem),
+        &format!("truststore.certificates={}{}", other.certificate_pem(), issuing.certificate_pem()),
+    ]);
+    let names = Vec::from_iter(tls.validities().iter().map(ToString::to_string));
+    assert_eq!(names, ["the certificate CN=node", "the CA certificate CN=issuing"]);
+}

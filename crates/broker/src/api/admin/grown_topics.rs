@@ -13,9 +13,8 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 };
 use raftsman_settings::node;
 use raftsman_settings::topic::MIN_INSYNC_REPLICAS;
-use tokio::time::sleep;
 
-use super::late_brokers::{REPLICAS, RETRY_INTERVAL, ask_controller, check};
+use super::late_brokers::{REPLICAS, ask_controller, check, retry};
 use crate::api::BrokerState;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::DEFAULT_MIN_ISR;
@@ -34,12 +33,7 @@ async fn watch_topic(state: &BrokerState, name: &'static str) {
     while images.wait_for(|image| has_all_replicas(image, name) == Some(false)).await.is_ok()
         && images.wait_for(|image| has_all_replicas(image, name) == Some(true)).await.is_ok()
     {
-        while let Err(cause) = raise_min_isr(state, name).await {
-            if crate::retry_log::is_new("raising the minimum ISR", &cause) {
-                tracing::warn!(topic = name, "cannot raise min.insync.replicas of an internal topic yet: {cause}");
-            }
-            sleep(RETRY_INTERVAL).await;
-        }
+        retry(state, "raise min.insync.replicas of", name, || raise_min_isr(state, name)).await;
     }
 }
 

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::TASK_FAILING;
 use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
@@ -22,7 +24,9 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::{DEFAULT_REPLICATION_FACTOR, raise_defaults};
 
 pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
-pub(super) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Shorter failures are normal while nodes restart.
+const FAILURE_GRACE: Duration = Duration::from_secs(60);
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
     let mut images = state.metadata.subscribe();
@@ -44,12 +48,24 @@ async fn raise_topic(state: &BrokerState, name: &str) {
     while candidates(&state.metadata.load()).count() < REPLICAS && images.changed().await.is_ok() {}
     // A request to create the topic with fewer replicas may still be in flight.
     sleep(CREATE_TIMEOUT).await;
-    while let Err(cause) = add_replicas(state, name).await {
-        if crate::retry_log::is_new("replicating internal topics", &cause) {
-            tracing::warn!(topic = name, "cannot add replicas to an internal topic yet: {cause}");
+    retry(state, "add replicas to", name, || add_replicas(state, name)).await;
+}
+
+/// Repeats a `change` of the internal topic `name` until it succeeds, and reports its failures.
+pub(super) async fn retry<F>(state: &BrokerState, change: &str, name: &str, attempt: impl Fn() -> F)
+where
+    F: Future<Output = Result<(), String>>,
+{
+    let subject = format!("{change} {name}");
+    while let Err(cause) = attempt().await {
+        if crate::retry_log::is_new(change, &cause) {
+            tracing::warn!(topic = name, "cannot {change} an internal topic yet: {cause}");
         }
+        let message = format!("broker {} cannot {subject}: {cause}", state.config.node_id);
+        state.config.conditions.raise_after(FAILURE_GRACE, &subject, Condition::new(&TASK_FAILING, message));
         sleep(RETRY_INTERVAL).await;
     }
+    state.config.conditions.clear(&TASK_FAILING, &subject);
 }
 
 async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {

@@ -197,6 +197,11 @@ impl RaftNode {
         hosts
     }
 
+    /// The controllers in the Raft membership, with the addresses that they have reported.
+    pub fn members(&self) -> Vec<crate::raft::QuorumNode> {
+        self.metrics().borrow().membership_config.membership().nodes().map(|(_, node)| node.clone()).collect()
+    }
+
     pub fn feed(&self) -> &Arc<MetadataFeed> {
         &self.feed
     }
@@ -271,6 +276,14 @@ impl RaftNode {
                 false => tracing::info!("the metadata store's disk responds again"),
             }
         }
+    }
+
+    pub fn flush_duration(&self) -> Duration {
+        self.log.flush_duration()
+    }
+
+    pub fn snapshot_failure(&self) -> Option<String> {
+        self.log.snapshot_failure()
     }
 
     pub(super) fn is_stalled(&self) -> bool {

@@ -1,0 +1,111 @@
+//! Connection limits that are reached, or nearly.
+
+use std::sync::Arc;
+
+use raftsman_conditions::table::{CONNECTIONS_EXHAUSTED, CONNECTIONS_FILLING, CONNECTIONS_LIMITED};
+use raftsman_conditions::{Condition, NodeConditions};
+use raftsman_net::{ConnectionLimit, ConnectionUsage, LimitEffect, NetworkThreads, Shortage};
+
+const FILLING_PERCENT: usize = 90;
+/// Fewer addresses at `max.connections.per.ip` are probably misbehaving clients, from which the limit protects the rest.
+/// If this many have reached it, it is too low for ordinary applications.
+const MIN_LOCKED_OUT_ADDRESSES: usize = 3;
+const MAX_NAMED_ADDRESSES: usize = 5;
+
+pub(crate) fn watch(conditions: &NodeConditions, node: i32, threads: &Arc<NetworkThreads>) {
+    conditions.watch(threads, move |threads| judge(node, &threads.shortages(), &threads.connection_usage()));
+}
+
+pub(crate) fn of_accept_errors(node: i32) -> Option<Condition> {
+    let (error, age) = raftsman_net::listener::lasting_accept_error()?;
+    let condition = Condition::new(&CONNECTIONS_EXHAUSTED, format!("node {node} cannot accept connections: {error}"));
+    Some(condition.with_remedy("Raise the node's limit of open files, or lower `max.connections`").aged(age))
+}
+
+fn judge(node: i32, shortages: &[Shortage], usage: &[ConnectionUsage]) -> Vec<Condition> {
+    let by_limit = shortages.chunk_by(|a, b| (&a.listener, a.limit) == (&b.listener, b.limit));
+    let reached = by_limit.filter_map(|shortages| of_limit(node, shortages));
+    let is_reported = |usage: &&ConnectionUsage| {
+        shortages.iter().any(|shortage| match &usage.listener {
+            Some(name) => shortage.limit == ConnectionLimit::Listener && name.eq_ignore_ascii_case(&shortage.listener),
+            None => shortage.limit == ConnectionLimit::Total,
+        })
+    };
+    reached.chain(usage.iter().filter(|usage| !is_reported(usage)).filter_map(|usage| filling(node, usage))).collect()
+}
+
+/// All `shortages` have the same listener and limit.
+fn of_limit(node: i32, shortages: &[Shortage]) -> Option<Condition> {
+    let Shortage { listener, limit, .. } = shortages.first()?;
+    let addresses = Vec::from_iter(shortages.iter().filter_map(|shortage| match shortage.effect {
+        LimitEffect::Rejects(address) => Some(address.to_string()),
+        LimitEffect::Delays | LimitEffect::LocksOut => None,
+    }));
+    let locks_out = shortages.iter().any(|shortage| shortage.effect == LimitEffect::LocksOut);
+    let effect = match addresses.split_at(addresses.len().min(MAX_NAMED_ADDRESSES)) {
+        ([], _) if locks_out => "locks out new clients".to_owned(),
+        ([], _) => "delays new clients".to_owned(),
+        (named, []) => format!("rejects connections from {}", named.join(", ")),
+        (named, others) => format!("rejects connections from {} and {} more", named.join(", "), others.len()),
+    };
+    let fails = locks_out || (*limit == ConnectionLimit::PerAddress && addresses.len() >= MIN_LOCKED_OUT_ADDRESSES);
+    let message = format!("listener {listener} of node {node} {effect}, because of {}", describe(*limit, listener));
+    let condition = Condition::new(if fails { &CONNECTIONS_EXHAUSTED } else { &CONNECTIONS_LIMITED }, message);
+    Some(condition.aged(shortages.iter().map(|shortage| shortage.age).max()?))
+}
+
+fn filling(node: i32, ConnectionUsage { listener, open, limit }: &ConnectionUsage) -> Option<Condition> {
+    if *open == 0 || open.saturating_mul(100) < limit.saturating_mul(FILLING_PERCENT) {
+        return None;
+    }
+    let setting = match listener {
+        Some(name) => describe(ConnectionLimit::Listener, name),
+        None => describe(ConnectionLimit::Total, ""),
+    };
+    Some(Condition::new(
+        &CONNECTIONS_FILLING,
+        format!("node {node} has {open} of the {limit} connections of {setting}"),
+    ))
+}
+
+fn describe(limit: ConnectionLimit, listener: &str) -> String {
+    let fixed = match limit {
+        ConnectionLimit::Listener => return format!("listener.name.{}.max.connections", listener.to_ascii_lowercase()),
+        ConnectionLimit::Total => "max.connections, which is at most half of the limit of open files",
+        ConnectionLimit::CreationRate => "max.connection.creation.rate",
+        ConnectionLimit::PerAddress => "max.connections.per.ip",
+        ConnectionLimit::BannedAddress => "a max.connections.per.ip of 0",
+        ConnectionLimit::AddressRate => "the quota connection_creation_rate",
+        ConnectionLimit::Controller => "its max.connections, or its share of the limit of open files",
+    };
+    fixed.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use raftsman_net::ConnectionLimit::{BannedAddress, CreationRate, PerAddress, Total};
+    use raftsman_net::LimitEffect::{Delays, LocksOut, Rejects};
+
+    use super::*;
+
+    #[test]
+    fn a_lockout_fails_and_a_limited_address_only_warns() {
+        let addresses = |count| Vec::from_iter((0..count).map(|last| Rejects([192, 0, 2, last].into())));
+        for (limit, effects, open, expected) in [
+            (Total, vec![], 89, None),
+            (Total, vec![], 90, Some(&CONNECTIONS_FILLING)),
+            (Total, vec![Delays, LocksOut], 100, Some(&CONNECTIONS_EXHAUSTED)),
+            (CreationRate, vec![Delays], 0, Some(&CONNECTIONS_LIMITED)),
+            (PerAddress, addresses(2), 0, Some(&CONNECTIONS_LIMITED)),
+            (PerAddress, addresses(3), 0, Some(&CONNECTIONS_EXHAUSTED)),
+            (BannedAddress, addresses(9), 0, Some(&CONNECTIONS_LIMITED)),
+        ] {
+            let shortage = |effect| Shortage { listener: "A".into(), limit, effect, age: Duration::ZERO };
+            let shortages = Vec::from_iter(effects.into_iter().map(shortage));
+            let found = judge(1, &shortages, &[ConnectionUsage { listener: None, open, limit: 100 }]);
+            assert_eq!(Vec::from_iter(found.iter().map(|it| it.kind)), Vec::from_iter(expected), "{shortages:?}");
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Reports the [conditions](raftsman_conditions) of a node's security, connections, settings and services. The crates
+//! that know them expose only their state.
+
+pub(crate) mod certificates;
+pub(crate) mod connections;
+pub(crate) mod sampling;
+pub(crate) mod services;
+pub(crate) mod settings;
+pub(crate) mod signing_keys;
+pub(crate) mod voters;
