@@ -32,7 +32,13 @@ impl Directories {
 
 /// What brokers say of their log directories. All are asked at once. A broker that does not
 /// respond in time, or rejects the request, is left out.
-pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metadata, deadline: Instant) -> Directories {
+pub async fn ask(
+    server: &Client,
+    client: &Client,
+    cluster: &ClusterDescription,
+    visible: &Metadata,
+    deadline: Instant,
+) -> Directories {
     let asked = cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| async {
         let node_id = broker.node_id;
         let told = timeout_at(deadline, client.describe_log_dirs(node_id)).await;
@@ -60,7 +66,7 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metada
     let missing: Vec<&str> =
         stored.iter().map(|name| &**name).filter(|name| !visible.topics.contains_key(*name)).collect();
     if !missing.is_empty()
-        && let Ok(Ok(described)) = timeout_at(deadline, client.describe_topics(Some(&missing))).await
+        && let Ok(Ok(described)) = timeout_at(deadline, server.describe_topics(Some(&missing))).await
     {
         let denied = described.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::TopicAuthorizationFailed);
         found.denied_topics = denied.count();

@@ -13,13 +13,20 @@ use super::reachability::Reachability;
 use super::report::partitions_where;
 
 /// Asks each reachable leader for an offset of each of its partitions.
-pub async fn ask(client: &Client, metadata: &Metadata, reach: &Reachability, deadline: Instant) -> Option<Condition> {
+pub async fn ask(
+    server: &Client,
+    client: &Client,
+    metadata: &Metadata,
+    reach: &Reachability,
+    deadline: Instant,
+) -> Option<Condition> {
     let can_ask = |partition: &&PartitionMetadata| partition.leader.is_some_and(|id| reach.reaches(id));
     let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
         topic.partitions.iter().filter(can_ask).map(|p| TopicPartition { topic: name.clone(), partition: p.index })
     });
     let partitions = Vec::from_iter(partitions);
-    let unserved = client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await;
+    let unserved =
+        client.unserved_partitions_of(server, partitions, deadline.saturating_duration_since(Instant::now())).await;
     Some(Condition::new(&UNSERVED, describe_unserved(&unserved)?))
 }
 

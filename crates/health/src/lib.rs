@@ -83,26 +83,27 @@ impl<'a> Check<'a> {
 async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, ClientError> {
     let Check { server, client, bootstrap_servers, connection_flags: flags, strictness } = check;
     let deadline = Instant::now() + client.options().api_timeout;
+    // Responses keep their order, so a request that may wait for another node gets its own connection.
     // Brokers are probed after the quorum, so that the probe reaches a voter that has just restarted.
     let membership = async {
-        let quorum = quorum::ask(server, deadline).await;
+        let quorum = quorum::ask(&server.with_own_connections(), deadline).await;
         (nodes::ask(client, &view.cluster, bootstrap_servers.split(',').collect(), &quorum).await, quorum)
     };
     let brokers = async {
         let reach = Reachability::probe(client, &view.cluster).await;
         let (reports, unserved) = tokio::join!(
             node_reports::ask(server, client, &view.cluster, &reach, deadline, flags),
-            leaders::ask(client, &view.topics, &reach, deadline),
+            leaders::ask(server, client, &view.topics, &reach, deadline),
         );
         (reports, unserved, reach)
     };
     let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), min_in_sync, level) = tokio::join!(
         brokers,
         deletion::ask(server, deadline, flags),
-        links::ask(server, deadline),
-        directories::ask(client, &view.cluster, &view.topics, deadline),
+        async { links::ask(&server.with_own_connections(), deadline).await },
+        directories::ask(server, client, &view.cluster, &view.topics, deadline),
         membership,
-        leaders::min_in_sync(client, &view.topics, deadline),
+        leaders::min_in_sync(server, &view.topics, deadline),
         metadata_level::ask(server, deadline, flags),
     );
     refresh(server, view, &quorum, deadline).await?;

@@ -46,7 +46,6 @@ pub async fn ask(
     deadline: Instant,
     flags: &str,
 ) -> NodeReports {
-    // Responses keep their order, so a slow node must not delay the other checks on the server's connection.
     let relay = &server.with_own_connections();
     let brokers = join_all(cluster.brokers.iter().map(|broker| async move {
         let id = broker.node_id;
@@ -96,6 +95,7 @@ async fn ask_controllers(
     cluster: &ClusterDescription,
     deadline: Instant,
 ) -> BTreeMap<i32, Response> {
+    let server = server.with_own_connections();
     let Ok(Ok(quorum)) = timeout_at(deadline, server.describe_quorum()).await else { return BTreeMap::new() };
     let voters = quorum.voters.iter().map(|voter| voter.node_id);
     let controllers = voters.filter(|id| cluster.brokers.iter().all(|broker| broker.node_id != *id));

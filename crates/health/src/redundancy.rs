@@ -32,7 +32,7 @@ pub fn single_replicas(cluster: &ClusterDescription, topics: &Metadata, connecti
     }
     if !others.is_empty() {
         messages.push(format!(
-            "the cluster keeps only one copy of {}. For new topics, set default.replication.factor={factor} on all \
+            "only one copy is kept of these topics: {}. For new topics, set default.replication.factor={factor} on all \
              nodes. {command} --execute",
             listed(others, MAX_NAMES)
         ));
@@ -75,8 +75,7 @@ mod tests {
     #[test]
     fn one_replica_is_reported_if_there_is_a_second_broker() {
         let mut cluster = cluster(false, Some(1));
-        for (name, expected) in
-            [("t", "only one copy of t."), ("__consumer_offsets", "--only-topics __consumer_offsets")]
+        for (name, expected) in [("t", "these topics: t."), ("__consumer_offsets", "--only-topics __consumer_offsets")]
         {
             let found = single_replicas(&cluster, &with_replicas(name, &[1]), "");
             assert!(matches!(&found[..], [only] if only.message.contains(expected)), "{found:?}");

@@ -131,12 +131,23 @@ impl Client {
         partitions: impl IntoIterator<Item = TopicPartition>,
         max_wait: Duration,
     ) -> BTreeMap<TopicPartition, ClientError> {
+        self.unserved_partitions_of(self, partitions, max_wait).await
+    }
+
+    /// Like [`unserved_partitions`](Client::unserved_partitions), with the leaders that `server` names. If that client
+    /// uses a broker that is known to work, a broker that hangs cannot delay the lookup of the others' partitions.
+    pub async fn unserved_partitions_of(
+        &self,
+        server: &Client,
+        partitions: impl IntoIterator<Item = TopicPartition>,
+        max_wait: Duration,
+    ) -> BTreeMap<TopicPartition, ClientError> {
         let silent =
             ClientError::TimedOut { ms: max_wait.as_millis(), what: "the leader is not responding".to_owned() };
         let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
         let asking = async {
             while !unserved.is_empty() {
-                self.probe_leaders(&mut unserved).await;
+                self.probe_leaders(server, &mut unserved).await;
                 if !unserved.is_empty() {
                     tokio::time::sleep(self.options().max_retry_backoff).await;
                 }
@@ -148,9 +159,9 @@ impl Client {
     }
 
     /// Queries all leaders concurrently. Removes the served partitions, and records the errors of the others.
-    async fn probe_leaders(&self, unserved: &mut BTreeMap<TopicPartition, ClientError>) {
+    async fn probe_leaders(&self, server: &Client, unserved: &mut BTreeMap<TopicPartition, ClientError>) {
         let left: BTreeSet<TopicPartition> = unserved.keys().cloned().collect();
-        let (by_leader, without_leader) = self.leaders_of(&left).await;
+        let (by_leader, without_leader) = server.leaders_of(&left).await;
         for (at, error) in without_leader {
             match error.code() {
                 Some(ErrorCode::UnknownTopicOrPartition) => unserved.remove(&at),

@@ -1,6 +1,6 @@
 //! Queues, consumer groups and cluster links.
 
-use crate::Line::{Each, Labelled, Summary};
+use crate::Line::{Advice, Each, Labelled, Summary};
 
 kinds! {
     QUEUE_BLOCKED = Problem "queues" "A queue is blocked" {
@@ -41,14 +41,17 @@ kinds! {
         alerts: &["RaftsmanQueueBehind"],
     }
     WAITING_LIMIT = Warning "waiting-limit" "Too many jobs of a queue wait" {
+        line: Advice,
         remedy: "Raise the group's `share.partition.max.waiting.records`, or keep distant jobs in a separate topic",
         page: "queues#limits",
     }
     JOBS_EXPIRING = Warning "jobs-expiring" "Retention will remove unfinished jobs" {
+        line: Advice,
         remedy: "Start more workers, or raise the topic's retention",
         page: "operating-queues#retention",
     }
     JOBS_REMOVED = Warning "jobs-removed" "Unfinished jobs were removed" {
+        line: Advice,
         remedy: "Raise the topic's retention, and submit the jobs again",
         page: "operating-queues#retention",
         alerts: &["RaftsmanJobsDeleted"],

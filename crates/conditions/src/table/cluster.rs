@@ -76,7 +76,7 @@ kinds! {
     VOTER_MISSING = Problem "voter-missing" "The quorum lacks a voter" {
         line: Summary("Quorum: … Missing"),
         remedy: "Start the missing controllers with their original disks. If a disk is gone, check the majority before \
-                 you replace it",
+                 you replace it. If you have removed a controller, delete it from `controller.quorum.voters` on all nodes",
         page: "recovery#the-quorum-is-lost",
         causes: &[&CHECK_FAILED],
         category: "quorum",

@@ -3,7 +3,7 @@
 use super::{
     BROKEN_LINK, BROKER_DOWN, CHECK_FAILED, NOT_CHECKED, QUORUM_LOST, UNREACHABLE, UNRESPONSIVE, VOTER_MISSING,
 };
-use crate::Line::{Each, Labelled};
+use crate::Line::{Advice, Each, Labelled};
 
 kinds! {
     CERTIFICATE_EXPIRED = Critical "certificate-expired" "A certificate has expired or is not valid yet" {
@@ -43,6 +43,7 @@ kinds! {
         alerts: &["RaftsmanClientBudgetRejects", "RaftsmanEstablishedProducersEvicted"],
     }
     BUDGET_FILLING = Warning "budget-filling" "A budget is nearly full" {
+        line: Advice,
         remedy: "Stop the named client, or raise the named setting",
         page: "client-budgets#make-room",
         alerts: &["RaftsmanClientBudgetFills", "RaftsmanClientBudgetLacksReserve", "RaftsmanPartitionBudgetFills"],

@@ -1,7 +1,7 @@
 //! Disks, corruption, replication throttles, backups and object storage.
 
 use super::{BROKER_DOWN, DEMOTED, OFFLINE, QUORUM_LOST, UNDER_MIN_ISR, UNRESPONSIVE, UNSERVED};
-use crate::Line::{Each, Joined, Labelled};
+use crate::Line::{Advice, Each, Joined, Labelled};
 
 kinds! {
     DISK_HUNG = Critical "disk-hung" "A disk does not respond" {
@@ -65,7 +65,7 @@ kinds! {
         line: Each("Replication throttled"),
         remedy: "Unless the replicas are catching up, raise the rate above the produce rate, or run the printed command",
         page: "operations#throttle-replication",
-        causes: &[&UNDER_MIN_ISR],
+        causes: &[&UNDER_MIN_ISR, &THROTTLE_FORGOTTEN],
     }
     REMOTE_READS_FAILING = Critical "remote-reads-failing" "Records in object storage cannot be read" {
         line: Each("Remote reads failing"),
@@ -122,11 +122,13 @@ kinds! {
         page: "troubleshooting#disk-usage-keeps-growing",
     }
     SCRUB_OVERDUE = Warning "scrub-overdue" "A scrub is overdue" {
+        line: Advice,
         remedy: "Raise `log.scrub.interval.ms` or `log.scrub.max.bytes.per.second`",
         page: "scrubbing",
         alerts: &["RaftsmanScrubOverdue"],
     }
     RETENTION_HELD = Warning "retention-held" "A future timestamp holds up retention" {
+        line: Advice,
         remedy: "Keep distant jobs in a separate topic, and lower `message.timestamp.after.max.ms`",
         page: "operating-queues#retention",
     }

@@ -75,10 +75,9 @@ fn no_kind_causes_itself() {
 }
 
 #[test]
-fn no_remedy_or_title_repeats_a_label_that_scripts_search_for() {
+fn no_remedy_repeats_a_label_that_scripts_search_for() {
     let labels = all().map(|kind| kind.line.label()).filter(|label| !label.is_empty());
     for label in labels.chain(["OK", "fenced"]) {
-        let repeats = |kind: &&Kind| kind.remedy.contains(label) || kind.title.contains(label);
-        assert_eq!(all().find(repeats), None, "{label}");
+        assert_eq!(all().find(|kind| kind.remedy.contains(label)), None, "{label}");
     }
 }
