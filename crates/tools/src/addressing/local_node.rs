@@ -43,12 +43,11 @@ enum LocalNode {
 }
 
 impl ClusterArguments {
-    /// Ignores the addresses in a `--command-config` file, which are meant for other machines.
+    /// Chooses the cluster as [`resolve`](Self::resolve) does. If the variable names it, also looks for a local node.
     pub fn resolve_on_node(&self) -> Result<Candidates, Failure> {
-        let Target { connection, origin, .. } = self.resolve()?;
-        let local = ConnectionArguments { bootstrap_server: Some(DEFAULT_SERVER.to_owned()), ..connection.clone() };
-        let node = if origin == Origin::Variable { find_local_node(&connection)? } else { LocalNode::SameOrAbsent };
-        let chosen = if origin == Origin::File { local.clone() } else { connection };
+        let Target { connection: chosen, origin, .. } = self.resolve()?;
+        let local = ConnectionArguments { bootstrap_server: Some(DEFAULT_SERVER.to_owned()), ..chosen.clone() };
+        let node = if origin == Origin::Variable { find_local_node(&chosen)? } else { LocalNode::SameOrAbsent };
         Ok(match node {
             LocalNode::SameOrAbsent => Candidates { chosen, local: None, foreign: None },
             LocalNode::Other => Candidates { chosen, local: Some(local), foreign: None },

@@ -61,6 +61,11 @@ impl ClusterArguments {
         self.resolve_in(&variable)
     }
 
+    /// Whether the command line names the cluster, so that the environment and the selected profile do not apply.
+    pub fn names_cluster(&self) -> Result<bool, Failure> {
+        Ok(self.profile.is_some() || matches!(self.resolve_in(&|_| None)?.origin, Origin::Flag | Origin::File))
+    }
+
     /// The credentials of a profile go to another address only if flags name both.
     fn resolve_in(&self, variables: Variables<'_>) -> Result<Target, Failure> {
         let profiles = Profiles::locate(variables);
@@ -168,5 +173,9 @@ mod tests {
             let resolved = resolve(flags, set);
             assert!(resolved.starts_with(expected), "{flags} {set:?}: {resolved}");
         }
+        let arguments = |flags: &str| crate::parse::<ClusterArguments>(flags.split_whitespace());
+        let names_cluster = ["", "-b f:1", "--profile b", &file].map(|it| arguments(it).names_cluster().unwrap());
+        assert_eq!(names_cluster, [false, true, true, true]);
+        assert_eq!(arguments(&file).resolve_on_node().unwrap().chosen.bootstrap_server.unwrap(), "b:1");
     }
 }
