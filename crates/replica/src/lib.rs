@@ -7,7 +7,7 @@
 //! - [`manager`]: the public methods that request handlers and the broker call.
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
 //!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work),
-//!   `integrity` (scrubbing, repair and quarantine).
+//!   `integrity` (scrubbing, repair and quarantine), `conditions` (what `raftsman health` reports).
 //! - `replicas`: the state of the manager. Its parts are in `bookkeeping`, and in `moves` for the moves
 //!   between log directories.
 //! - `partition`: a replica behind its lock, its records in object storage (`remote`), and `core`,
@@ -16,7 +16,7 @@
 //!   They reach replicas only through traits, which `partition` implements.
 //! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `wakes`.
+//!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `troubles`, `wakes`.
 //!
 //! All modules are synchronous, except for `background::drivers`, `streams`, repairs and the object storage
 //! operations. In a simulation, [`sim`] replaces `background::drivers` and `streams`, and returns the object storage
@@ -40,6 +40,7 @@ mod activity;
 mod background;
 mod bookkeeping;
 mod clock;
+mod conditions;
 mod config;
 mod consumer_lag;
 mod contact;
@@ -64,12 +65,14 @@ mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod throttle;
+mod troubles;
 mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
+pub use conditions::disks::MIN_HUNG_TIME;
 pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig, StreamTimeouts};
-pub use consumer_lag::LagSurvey;
+pub use consumer_lag::{LagSurvey, ReplicationLags};
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatOutcome;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};

@@ -56,8 +56,6 @@ pub struct ReplicaMeasures {
     pub log_end_offset: Offset,
     /// The high watermark, or `None` if this broker does not lead the partition.
     pub led_until: Option<Offset>,
-    /// The number of committed records that this replica does not have yet, or `None` if it is not a follower.
-    pub lag: Option<Offset>,
     /// The metrics of the partition's records in object storage. Only the leader has them.
     pub remote: Option<RemoteMeasures>,
 }

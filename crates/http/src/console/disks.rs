@@ -24,8 +24,8 @@ pub(super) struct Disks {
 pub(super) struct Replica {
     pub broker: i32,
     pub bytes: i64,
-    /// The number of records that the replica lacks.
-    pub lag: i64,
+    /// The number of records that the replica lacks, if it is known.
+    pub lag: Option<i64>,
 }
 
 impl Disks {
@@ -33,7 +33,8 @@ impl Disks {
         let mut replicas: BTreeMap<TopicPartition, Vec<Replica>> = BTreeMap::new();
         for (broker, directories) in &brokers {
             for (at, size) in directories.iter().flat_map(|directory| &directory.replicas) {
-                let replica = Replica { broker: *broker, bytes: size.size_bytes, lag: size.offset_lag };
+                let lag = Some(size.offset_lag).filter(|lag| *lag >= 0);
+                let replica = Replica { broker: *broker, bytes: size.size_bytes, lag };
                 // A future replica, which will replace another on the same broker, is not counted.
                 if !size.is_future {
                     replicas.entry(at.clone()).or_default().push(replica);

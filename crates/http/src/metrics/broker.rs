@@ -92,7 +92,6 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager, measured: &[ReplicaMeasu
     page.value(&ISR_EXPANDS, metrics.isr_expands.get());
     page.value(&REPLICATED_IN, metrics.replicated_in.get());
     page.value(&REPLICATED_OUT, metrics.replicated_out.get());
-    page.value(&MAX_LAG, measured.iter().filter_map(|replica| replica.lag).max().unwrap_or(0));
     let labels =
         |replica: &ReplicaMeasures| Page::labels(&LOG_SIZE, [(&*replica.topic).into(), replica.partition.into()]);
     let labelled: Vec<(String, &ReplicaMeasures)> = measured.iter().map(|replica| (labels(replica), replica)).collect();
@@ -103,7 +102,6 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager, measured: &[ReplicaMeasu
             }
         }
     };
-    add(&FOLLOWER_LAG, |replica| replica.lag);
     add(&LOG_SIZE, |replica| i64::try_from(replica.size_bytes).ok());
     add(&LOG_START, |replica| Some(replica.log_start_offset));
     add(&LOG_END, |replica| Some(replica.log_end_offset));

@@ -5,6 +5,7 @@
 //! disk after the response, and the result is cached for the next request. If the consumer has advanced a little by the
 //! next request, the cached timestamp serves as an estimate.
 
+mod followers;
 mod remote;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,8 @@ use crate::partition::core::Core;
 use crate::replicas::Replicas;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
+pub use self::followers::ReplicationLags;
+pub(crate) use self::followers::replication_lags;
 pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
 
 /// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the

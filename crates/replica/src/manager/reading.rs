@@ -1,11 +1,13 @@
 //! Reads for consumers.
 
+use std::collections::HashSet;
+
 use raftsman_log::{ActiveProducer, Transfer};
 use raftsman_records::ConsumerLag;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use crate::bookkeeping::lag_scans::Position;
-use crate::{FetchError, FetchRead, FetchSettings, Fetched, LagSurvey, ReplicaManager, consumer_lag};
+use crate::{FetchError, FetchRead, FetchSettings, Fetched, LagSurvey, ReplicaManager, ReplicationLags, consumer_lag};
 
 impl ReplicaManager {
     /// Reads committed records for a consumer. May block on the disk; async code uses
@@ -105,5 +107,11 @@ impl ReplicaManager {
     /// Like [`consumer_lag`](Self::consumer_lag), for one part of a survey.
     pub async fn survey_lag(&self, survey: &mut LagSurvey, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         consumer_lag::survey_lag(&self.inner, survey, positions).await
+    }
+
+    /// Returns the number of committed records that each follower replica lacks, or each of the `wanted` ones.
+    /// Asks the leaders only for replicas that may be outside the ISR.
+    pub async fn replication_lags(&self, wanted: Option<&HashSet<TopicIdPartition>>) -> ReplicationLags {
+        consumer_lag::replication_lags(&self.inner, wanted).await
     }
 }

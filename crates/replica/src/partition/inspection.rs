@@ -14,8 +14,8 @@ pub struct ReplicaDescription {
     pub partition: i32,
     /// Bytes of all segments.
     pub size_bytes: u64,
-    /// The number of offsets by which the log end is behind the high watermark. For a future replica, the number by
-    /// which its log end is behind the current replica's log end.
+    /// The number of offsets by which a future replica's log end is behind the current replica's, and otherwise 0. The
+    /// distance from the leader is in [`ReplicationLags`](crate::ReplicationLags).
     pub offset_lag: Offset,
     /// Whether this is a future replica, which will replace the current replica in another log directory.
     pub is_future: bool,
@@ -59,14 +59,14 @@ pub struct LeaderInspection {
 }
 
 impl Partition {
-    /// The replica's size and lag; `None` if it is not online.
+    /// The replica's size; `None` if it is not online.
     pub fn describe(&self) -> Option<ReplicaDescription> {
         let state = self.state.lock();
         (state.availability == Availability::Online).then(|| ReplicaDescription {
             topic: Arc::clone(&self.topic),
             partition: self.at.partition,
             size_bytes: state.log.size_in_bytes(),
-            offset_lag: (state.high_watermark - state.log.log_end_offset()).max(0),
+            offset_lag: 0,
             is_future: false,
         })
     }

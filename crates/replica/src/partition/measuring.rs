@@ -32,7 +32,6 @@ impl Partition {
             remote: self.measure_remote(&state),
             compaction: self.compaction_backlog(&state),
             led_until: matches!(state.role, Role::Leader(_)).then_some(state.high_watermark),
-            lag: matches!(state.role, Role::Follower(_)).then(|| (state.high_watermark - end).max(0)),
         })
     }
 

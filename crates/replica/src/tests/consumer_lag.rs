@@ -91,6 +91,32 @@ fn a_leader_that_lacks_one_partition_is_still_asked_for_others() {
 }
 
 #[test]
+fn a_follower_that_receives_nothing_knows_its_lag_until_the_leader_is_gone() {
+    let mut cluster = Cluster::start(3, 1);
+    let lags = |cluster: &Cluster, broker| {
+        Vec::from_iter(cluster.block_on(broker, cluster.manager(broker).replication_lags(None)).into_values())
+    };
+    // Only broker 3 believes that it has a replica, so the leader rejects its subscription.
+    cluster.controller.change_partition(|partition| {
+        partition.replicas = ids(&[1, 2]);
+        partition.isr = ids(&[1, 2]);
+        partition.directories = vec![DirectoryId::ZERO; 2];
+    });
+    let appended = cluster.manager(1).append(AT, batch(HOUR), Acks::All, AppendOrigin::Client).unwrap();
+    cluster.committed(1, appended, HOUR).unwrap();
+    let before = cluster.controller.image();
+    let (mut image, mut partition) = (before.clone(), cluster.controller.partition());
+    (partition.replicas, partition.directories) = (ids(&[1, 2, 3]), vec![DirectoryId::ZERO; 3]);
+    Arc::make_mut(image.topics.get_mut(&AT.topic_id).unwrap()).partitions.insert(AT.partition, Arc::new(partition));
+    cluster.manager(3).publish(&MetadataDelta::between(&before, &image), &Arc::new(image));
+    await_condition("broker 3 lacks ten records", || lags(&cluster, 3) == [Some(10)]);
+    await_condition("broker 2 lacks none", || lags(&cluster, 2) == [Some(0)]);
+    assert_eq!(lags(&cluster, 1), []);
+    cluster.kill(1);
+    await_condition("the lag is unknown", || lags(&cluster, 3) == [None]);
+}
+
+#[test]
 fn changes_of_the_isr_are_counted_by_the_leader() {
     let cluster = Cluster::start(3, 1);
     let counted = |broker: i32| {

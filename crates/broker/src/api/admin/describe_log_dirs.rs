@@ -13,7 +13,10 @@ use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
-use raftsman_replica::DirectoryDescription;
+use raftsman_replica::{DirectoryDescription, ReplicationLags};
+
+/// Kafka's value for a lag that is not available.
+const UNKNOWN_OFFSET_LAG: i64 = -1;
 
 rejectable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
 
@@ -23,11 +26,14 @@ pub async fn handle(
     request: DescribeLogDirsRequest,
     _: i16,
 ) -> Result<DescribeLogDirsResponse, CloseReason> {
-    let directories = match &request.topics {
-        Some(topics) => ctx.state.replicas.describe_directories_with(&resolve(&ctx.state.metadata.load(), topics)),
+    let wanted = request.topics.as_ref().map(|topics| resolve(&ctx.state.metadata.load(), topics));
+    let lags = ctx.state.replicas.replication_lags(wanted.as_ref()).await;
+    let directories = match &wanted {
+        Some(wanted) => ctx.state.replicas.describe_directories_with(wanted),
         None => ctx.state.replicas.describe_directories(),
     };
-    Ok(DescribeLogDirsResponse { results: directories.iter().map(describe).collect(), ..Default::default() })
+    let results = directories.iter().map(|directory| describe(directory, &lags)).collect();
+    Ok(DescribeLogDirsResponse { results, ..Default::default() })
 }
 
 /// Resolves the requested partitions to topic ids, and skips unknown topics.
@@ -38,7 +44,7 @@ fn resolve(image: &MetadataImage, topics: &[DescribableLogDirTopic]) -> HashSet<
         .collect()
 }
 
-fn describe(directory: &DirectoryDescription) -> DescribeLogDirsResult {
+fn describe(directory: &DirectoryDescription, lags: &ReplicationLags) -> DescribeLogDirsResult {
     let log_dir = Str::from(directory.path.display().to_string());
     if directory.is_offline {
         let error_code = ErrorCode::KafkaStorageError.code();
@@ -46,10 +52,11 @@ fn describe(directory: &DirectoryDescription) -> DescribeLogDirsResult {
     }
     let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
     for replica in &directory.replicas {
+        let behind_leader = lags.get(&(replica.topic.clone(), replica.partition)).filter(|_| !replica.is_future);
         let partition = DescribeLogDirsPartition {
             partition_index: replica.partition,
             partition_size: bytes(replica.size_bytes),
-            offset_lag: replica.offset_lag,
+            offset_lag: behind_leader.map_or(replica.offset_lag, |lag| lag.unwrap_or(UNKNOWN_OFFSET_LAG)),
             is_future_key: replica.is_future,
         };
         match topics.last_mut() {
@@ -85,7 +92,7 @@ mod tests {
             is_cordoned: false,
             replicas: Vec::new(),
         };
-        let described = describe(&failed);
+        let described = describe(&failed, &ReplicationLags::new());
         assert_eq!((described.error_code, &*described.log_dir), (ErrorCode::KafkaStorageError.code(), "/gone"));
         assert_eq!((described.topics.len(), described.total_bytes, described.usable_bytes), (0, -1, -1));
     }
