@@ -98,6 +98,40 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: see its log for the cause"
           runbook: raftsman docs RaftsmanNotReady
+      # The conditions that nodes report, except for the kinds with their own alerts. The list is generated from the
+      # table of conditions. The condition check-failed means only that a scrape's short timeout has passed.
+      - record: raftsman:condition:generic
+        expr: raftsman_condition{condition!~"backup-failing|budget-filling|budgets|certificate-expiring|compaction-failing|connections-filling|corrupt|deletion|disk-filling|failed|fenced|full|jobs-abandoned|jobs-died|jobs-removed|link-stalled|links|maintenance|min-isr|network|no-workers|offline|queues|quorum-lost|records-lost|scrub-overdue|tiering-failing|under-replicated|unrecoverable"}
+      # RaftsmanCertificateExpiryImminent covers only the certificates of listeners.
+      - alert: RaftsmanProblem
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, condition) (
+            raftsman:condition:generic and raftsman_condition{severity=~"problem|critical", condition!="check-failed"}
+            unless (
+              raftsman_condition{condition="certificate-expired"}
+              and on (job, cluster, namespace, raftsman_cluster, instance) raftsman_certificate_expiry_time_seconds < time()
+            )
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Applications are failing or data is at risk ({{ $labels.condition }}): raftsman health shows the node and the remedy"
+          runbook: raftsman docs RaftsmanProblem
+      # The alerts for certificates and for file descriptors cover only some cases of their kinds.
+      - alert: RaftsmanWarning
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, condition) (
+            raftsman:condition:generic unless raftsman_condition{severity=~"problem|critical", condition!="check-failed"}
+            or raftsman_condition{condition="certificate-expiring"}
+            unless on (job, cluster, namespace, raftsman_cluster, instance) ALERTS{alertname=~"RaftsmanCertificateExpir.*"}
+            or raftsman_condition{condition="connections-filling"}
+            unless on (job, cluster, namespace, raftsman_cluster, instance) ALERTS{alertname="RaftsmanFilesRunOut"}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node reports the warning {{ $labels.condition }}: raftsman health shows the node and the remedy"
+          runbook: raftsman docs RaftsmanWarning
       # The node.id of each active controller, which shows whether two targets are the same node.
       - record: raftsman:controller:id
         expr: >-
@@ -258,11 +292,16 @@ groups:
       # When a group last had members or committed, as long as that is recent.
       - record: raftsman:group:used
         expr: time() - (min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) < 600)
-      # An idle group is abandoned, unless its uses within the last day span half an hour. Then its consumers may have failed.
+      # A group whose uses have once spanned half an hour within a day belongs to an application, for as long as it exists.
+      - record: raftsman:group:established
+        expr: >-
+          max_over_time(raftsman:group:used[1d]) - min_over_time(raftsman:group:used[1d]) >= 1800
+          or max_over_time(raftsman:group:established[1d]) and on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman_consumergroup_idle_seconds
+      # Any other idle group is abandoned.
       - record: raftsman:group:abandoned
         expr: >-
           min by (job, cluster, namespace, raftsman_cluster, consumergroup) (raftsman_consumergroup_idle_seconds) >= 180
-          unless max_over_time(raftsman:group:used[1d]) - min_over_time(raftsman:group:used[1d]) >= 1800
+          unless raftsman:group:established
         labels: {abandoned: "true"}
       - alert: RaftsmanConsumerBehind
         expr: >-
@@ -314,6 +353,14 @@ groups:
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} cannot be written to the dead-letter topic: raftsman health shows the cause"
           runbook: raftsman docs RaftsmanDeadLettersBlocked
+      # A new partition leader briefly counts redriven dead letters too.
+      - alert: RaftsmanJobsDying  # raise the threshold if some failed jobs are normal
+        expr: sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_dead_letters[15m]) > 0) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of queue {{ $labels.group }} have become dead letters in {{ $labels.topic }}: check the workers' logs"
+          runbook: raftsman docs RaftsmanJobsDying
       # increase() misses a counter that is above 0 at its first scrape, as with a new group or a new partition leader.
       - alert: RaftsmanJobsAbandoned
         expr: >-
@@ -505,8 +552,14 @@ groups:
         annotations:
           summary: "The partition budget of {{ $labels.instance }} is {{ $value | humanizePercentage }} full: delete topics, or raise partitions.max.bytes"
           runbook: raftsman docs RaftsmanPartitionBudgetFills
+      # Connections may use only half of the file descriptors, so the second operand fires at 80% of that half.
       - alert: RaftsmanFilesRunOut
-        expr: process_open_fds / process_max_fds > 0.9 and raftsman_node_ready
+        expr: >-
+          (
+            process_open_fds / process_max_fds > 0.9
+            or 0.4 * process_max_fds < on (job, cluster, namespace, raftsman_cluster, instance) group_left ()
+            sum by (job, cluster, namespace, raftsman_cluster, instance) (kafka_server_socket_server_metrics_connections)
+          ) and raftsman_node_ready
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -83,6 +83,31 @@ fn commands_console_and_metrics_agree_on_lag_and_the_log_has_the_changes() {
 }
 
 #[test]
+fn a_stopped_group_has_lag_in_a_partition_without_an_offset() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let metrics = cluster.node(1).free_address();
+    cluster.node(1).set("health.listener", &metrics.to_string());
+    cluster.start_nodes();
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 1);
+    let script = r#"echo a | "$0" produce orders; "$0" consume orders -g billing -n 1
+        "$0" kafka-topics --alter --topic orders --partitions 2; seq 5 | "$0" produce orders -p 1"#;
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", script]).arg(raftsman_binary()).env("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers());
+    let output = shell.output().expect("a shell can be started");
+    assert!(output.status.success(), "{output:?}");
+    let listed = tools.run("groups", &["list", "--json"]).expect("the groups are listed");
+    assert!(listed.contains(r#""lag":null,"max_lag":5,"min_lag":0"#), "{listed}");
+    wait_until("the lag in the new partition", WAIT_TIMEOUT, || {
+        let page = http::get(metrics, "/metrics");
+        let has = |sample: &str| {
+            page.contains(&sample.replace("{}", r#"{consumergroup="billing",topic="orders",partition="1"}"#))
+        };
+        has("_lag{} 5\n") && has("_uncommitted_records{} 5\n") && has("_lag_seconds{}") && !has("_current_offset{}")
+    });
+}
+
+#[test]
 fn the_lag_before_a_long_aborted_or_an_open_transaction_is_told_apart() {
     let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     let (tools, at) = (cluster.tools(), TopicPartition { topic: "orders".into(), partition: 0 });

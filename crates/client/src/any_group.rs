@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
-use raftsman_types::TopicPartition;
+use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::task::JoinSet;
 
 use crate::{
@@ -12,6 +12,8 @@ use crate::{
 };
 
 const MAX_CONCURRENT_GROUPS: usize = 16;
+/// Kafka's console consumer makes up a group with this prefix if it is given none, and then commits nothing.
+const CONSOLE_CONSUMER_PREFIX: &str = "console-consumer-";
 
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 
@@ -35,6 +37,16 @@ pub struct Group {
     pub waiting: BTreeMap<TopicPartition, Option<crate::WaitingRecords>>,
     /// The partitions of a share group whose leaders have counted their records.
     pub jobs: BTreeMap<TopicPartition, crate::Jobs>,
+    pub coverage: Coverage,
+}
+
+/// What a group reads besides the partitions that have its offsets or are assigned to its members.
+#[derive(Debug, Clone, Default)]
+pub struct Coverage {
+    /// The partitions of the group's topics for which it has no committed offset. Empty for a share group.
+    pub uncommitted: BTreeSet<TopicPartition>,
+    /// Whether the group is known to read a topic that the user may not describe.
+    pub has_hidden_topics: bool,
 }
 
 impl Group {
@@ -52,10 +64,40 @@ impl Group {
         }
     }
 
-    /// The partitions that are assigned to a member or have offsets.
+    /// The partitions that are assigned to a member, have offsets, or belong to a topic that the group reads.
     pub fn partitions(&self) -> BTreeSet<&TopicPartition> {
         let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
-        assigned.chain(self.committed.keys()).chain(self.unfinished.keys()).collect()
+        assigned.chain(self.committed.keys()).chain(self.unfinished.keys()).chain(&self.coverage.uncommitted).collect()
+    }
+
+    /// Whether the group may never commit an offset for the partition. Consumers that assign their own partitions
+    /// leave the protocol type empty, and need not read a whole topic.
+    pub fn may_ignore(&self, at: &TopicPartition) -> bool {
+        let GroupDescription { protocol_type, group_id, .. } = &self.described;
+        (protocol_type.is_empty() || group_id.starts_with(CONSOLE_CONSUMER_PREFIX)) && !self.committed.contains_key(at)
+    }
+
+    /// The topics whose partitions all count for the lag. A stable group's offsets may be from an earlier subscription.
+    fn topics(&self) -> BTreeSet<&str> {
+        let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
+        let committed = self.committed.keys().filter(|_| self.described.state != "Stable");
+        assigned.chain(committed).map(|at| &*at.topic).collect()
+    }
+
+    /// `inputs` are the topics of a streams group's topology.
+    async fn find_uncommitted(&self, client: &Client, inputs: &[String]) -> Result<Coverage, ClientError> {
+        let mut topics = self.topics();
+        topics.extend(inputs.iter().map(String::as_str));
+        let mut coverage = Coverage::default();
+        if topics.is_empty() || self.kind == Kind::Share || self.redriven_queue().is_some() {
+            return Ok(coverage);
+        }
+        for (topic, metadata) in client.describe_topics(Some(&Vec::from_iter(topics))).await?.topics {
+            coverage.has_hidden_topics |= metadata.error == ErrorCode::TopicAuthorizationFailed;
+            let all = metadata.partitions.iter().map(|it| TopicPartition { topic: topic.clone(), partition: it.index });
+            coverage.uncommitted.extend(all.filter(|at| !self.committed.contains_key(at)));
+        }
+        Ok(coverage)
     }
 }
 
@@ -98,6 +140,7 @@ impl Kind {
 pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
     let mut waiting = BTreeMap::new();
     let mut jobs = BTreeMap::new();
+    let mut inputs = Vec::new();
     let (described, committed, unfinished) = match kind {
         Kind::Consumer => {
             let (described, committed) =
@@ -107,6 +150,9 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
         Kind::Streams => {
             let (described, committed) =
                 tokio::try_join!(client.describe_streams_group(&name), client.committed_offsets(&name))?;
+            for part in &described.subtopologies {
+                inputs.extend(part.source_topics.iter().chain(&part.repartition_topics).cloned());
+            }
             (of_streams(described), committed, BTreeMap::new())
         }
         Kind::Share => {
@@ -124,7 +170,8 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
             (described.group, committed, unfinished)
         }
     };
-    Ok(Group { kind, described, committed, unfinished, waiting, jobs })
+    let group = Group { kind, described, committed, unfinished, waiting, jobs, coverage: Coverage::default() };
+    Ok(Group { coverage: group.find_uncommitted(&client, &inputs).await?, ..group })
 }
 
 /// Describes groups concurrently, and returns them sorted by name. Groups that cannot be described, for example
@@ -202,6 +249,7 @@ mod tests {
                 unfinished: BTreeMap::new(),
                 waiting: BTreeMap::new(),
                 jobs: BTreeMap::new(),
+                coverage: Coverage::default(),
             };
             assert_eq!(group.type_name(), expected);
         }

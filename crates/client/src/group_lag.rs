@@ -72,7 +72,15 @@ impl GroupLags {
             min: sum.min.saturating_add(lag.min),
             max: sum.max.zip(lag.max).map(|(sum, more)| sum.saturating_add(more)),
         };
-        group.partitions().into_iter().map(|at| self.lag(group, at)).reduce(add).unwrap_or(LagBounds::UNKNOWN)
+        let hidden = group.coverage.has_hidden_topics.then_some(LagBounds::UNKNOWN);
+        let lags = group.partitions().into_iter().map(|at| self.lag(group, at)).chain(hidden);
+        lags.reduce(add).unwrap_or(LagBounds::UNKNOWN)
+    }
+
+    /// The partitions that have records but no committed offset, with the number of their records.
+    pub fn uncommitted_records<'a>(&self, group: &'a Group) -> Vec<(&'a TopicPartition, i64)> {
+        let counted = group.coverage.uncommitted.iter().filter_map(|at| Some((at, self.lag(group, at).max?)));
+        counted.filter(|(_, records)| *records > 0).collect()
     }
 
     /// How long the first unread record has waited.
@@ -128,7 +136,7 @@ impl GroupLags {
 
     /// Whether the group has unread records that it could receive now.
     pub fn has_due_records(&self, group: &Group, at: &TopicPartition) -> bool {
-        if self.is_upper_bound(group, at) || group.redriven_queue().is_some() {
+        if self.is_upper_bound(group, at) || group.redriven_queue().is_some() || group.may_ignore(at) {
             return false;
         }
         let Some(count) = self.lag(group, at).max.filter(|count| *count > 0) else { return false };
@@ -154,10 +162,12 @@ pub struct Stalls {
     groups: BTreeMap<String, WatchedGroup>,
 }
 
-/// A group with due records.
+/// A group with due records, or with a partition that has no committed offset.
 #[derive(Debug, Default)]
 struct WatchedGroup {
     backlogs: BTreeMap<TopicPartition, Backlog>,
+    /// The partitions with neither records nor a committed offset. Their members cannot skip the next record as old.
+    empty: BTreeMap<TopicPartition, Option<String>>,
     /// See [`GroupLags::finished`].
     finished: Offsets,
     /// The jobs that wait for a retry, in all partitions.
@@ -169,9 +179,11 @@ struct WatchedGroup {
 }
 
 /// A partition with due records.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Backlog {
     committed: Option<i64>,
+    /// The last member that had the partition without a committed offset. The next one may skip the records.
+    member_id: Option<String>,
     blocking_transaction: Option<i64>,
     /// The last stable offset when the backlog was first seen.
     end: Option<i64>,
@@ -214,31 +226,43 @@ impl Stalls {
             let is_working = group.jobs.values().any(|jobs| jobs.running > 0)
                 || retrying > earlier.retrying
                 || !group.waiting.is_empty() && finished.keys().any(has_finished);
+            let assigned =
+                group.described.members.iter().flat_map(|it| it.assignment.iter().map(|at| (at, &it.member_id)));
+            let members = BTreeMap::from_iter(assigned.filter(|(at, _)| group.coverage.uncommitted.contains(at)));
+            let member_of = |at: &TopicPartition| members.get(at).copied().cloned();
             let mut backlogs = BTreeMap::new();
             for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
                 let committed = group.committed.get(at).map(|it| it.offset);
                 let end = lags.open_transactions.get(at).or(lags.ends.get(at)).copied();
                 let blocking_transaction = lags.blocking_transaction(group, at);
-                let new = Backlog { committed, blocking_transaction, end, since_ms: None };
+                let member_id = member_of(at);
+                let is_same_member = |before: &Option<String>| member_id.is_none() || member_id == *before;
+                let was_empty = earlier.empty.get(at).is_some_and(is_same_member);
                 let unchanged = earlier.backlogs.get(at).filter(|it| {
                     (it.committed, it.blocking_transaction) == (committed, blocking_transaction)
+                        && is_same_member(&it.member_id)
                         && !is_working
                         && !has_finished(at)
                 });
-                let mut backlog = *unchanged.unwrap_or(&new);
-                if committed.is_some() || end > backlog.end {
+                let new = Backlog { committed, member_id, blocking_transaction, end, since_ms: None };
+                let mut backlog = unchanged.cloned().unwrap_or(new);
+                if committed.is_some() || end > backlog.end || was_empty {
                     backlog.since_ms.get_or_insert(now_ms);
                 }
                 backlogs.insert(at.clone(), backlog);
             }
-            if !backlogs.is_empty() {
+            let is_empty = |at: &&TopicPartition| !group.may_ignore(at) && lags.lag(group, at).max == Some(0);
+            let empty = group.coverage.uncommitted.iter().filter(is_empty).map(|at| (at.clone(), member_of(at)));
+            let empty = BTreeMap::from_iter(empty);
+            if !backlogs.is_empty() || !empty.is_empty() {
                 let offsets = || Vec::from_iter(group.committed.values().map(|it| it.offset));
                 let standalone_offsets = group.described.members.is_empty().then(offsets);
                 let standalone_commit_ms = match (&earlier.standalone_offsets, &standalone_offsets) {
                     (Some(old), Some(new)) if old != new => Some(now_ms),
                     _ => earlier.standalone_commit_ms,
                 };
-                let watched = WatchedGroup { backlogs, finished, retrying, standalone_offsets, standalone_commit_ms };
+                let watched =
+                    WatchedGroup { backlogs, empty, finished, retrying, standalone_offsets, standalone_commit_ms };
                 self.groups.insert(group.described.group_id.clone(), watched);
             }
         }
@@ -254,7 +278,13 @@ impl Stalls {
 
     /// The groups that may have stalled partitions.
     pub fn groups_with_backlog(&self) -> BTreeSet<&str> {
-        self.groups.keys().map(String::as_str).collect()
+        self.groups.iter().filter(|(_, group)| !group.backlogs.is_empty()).map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// Whether the last observation was the first to see new records in a partition without a committed offset.
+    pub fn has_new_uncommitted_records(&self) -> bool {
+        let mut backlogs = self.groups.values().flat_map(|group| group.backlogs.values());
+        backlogs.any(|it| it.committed.is_none() && it.since_ms == Some(self.observed_ms))
     }
 
     /// The group's stalled partitions at the last observation.
@@ -275,172 +305,4 @@ impl Stalls {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-    use crate::{CommittedOffset, GroupDescription, GroupMember, Jobs};
-
-    fn at(partition: i32) -> TopicPartition {
-        TopicPartition { topic: "t".into(), partition }
-    }
-
-    /// A group whose member has two partitions, each with a committed offset and an end. Records are a minute old.
-    fn observation(partitions: [(Option<i64>, i64); 2]) -> (Group, GroupLags) {
-        let member = GroupMember {
-            member_id: "m".to_owned(),
-            instance_id: None,
-            client_id: "c".to_owned(),
-            host: String::new(),
-            assignment: vec![at(0), at(1)],
-        };
-        let described = GroupDescription {
-            group_id: "g".to_owned(),
-            coordinator: 1,
-            state: "Stable".to_owned(),
-            protocol_type: "consumer".to_owned(),
-            assignor: "range".to_owned(),
-            members: vec![member],
-        };
-        let (committed, unfinished, waiting, jobs) = Default::default();
-        let mut group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting, jobs };
-        let mut lags = GroupLags::default();
-        for (at, (committed, end)) in (0..).map(at).zip(partitions) {
-            lags.starts.insert(at.clone(), 0);
-            lags.ends.insert(at.clone(), end);
-            if let Some(offset) = committed {
-                group.committed.insert(at.clone(), CommittedOffset { offset, leader_epoch: None });
-                let age = Some(Duration::from_secs(60));
-                lags.unread.insert((at, offset), ConsumerLag { age, ..ConsumerLag::of_offsets(offset, 0..end) });
-            }
-        }
-        (group, lags)
-    }
-
-    #[test]
-    fn a_lag_is_exact_only_if_that_of_every_partition_is() {
-        for (partitions, min, max) in [
-            ([(Some(4), 10), (None, 0)], 6, Some(6)),
-            ([(Some(4), 10), (None, 3)], 6, Some(9)),
-            ([(Some(4), 10), (Some(4), 3)], 6, None),
-        ] {
-            let (group, lags) = observation(partitions);
-            assert_eq!(lags.total(&group), LagBounds { min, max }, "{partitions:?}");
-            assert_eq!(lags.range_problem(&group, &at(1)).is_some(), max.is_none());
-        }
-        let (group, lags) = observation([(Some(4), 10), (Some(3), 3)]);
-        let share = Group { kind: Kind::Share, unfinished: [(at(0), 2), (at(1), 1)].into(), ..group };
-        assert_eq!(lags.total(&share).exact(), Some(2));
-    }
-
-    /// Observes the group every 15 s for a minute.
-    fn watch(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<Stall> {
-        let mut stalls = Stalls::default();
-        for step in 0..5 {
-            let (group, lags) = observation(step);
-            stalls.observe(step * 15_000, &[group], &lags);
-        }
-        stalls.of("g")
-    }
-
-    fn stalled(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<(i32, i64)> {
-        watch(observation).iter().map(|stall| (stall.at.partition, stall.since_ms)).collect()
-    }
-
-    fn causes(observation: &dyn Fn(i64) -> (Group, GroupLags)) -> Vec<StallCause> {
-        watch(observation).iter().map(|stall| stall.cause).collect()
-    }
-
-    #[test]
-    fn a_group_without_members_is_stalled_only_while_it_commits_elsewhere() {
-        let without_members = |other: i64| {
-            let (mut group, lags) = observation([(Some(0), 10), (Some(other), other)]);
-            group.described.members.clear();
-            (group, lags)
-        };
-        assert_eq!(causes(&|_| without_members(0)), [StallCause::NoMembers]);
-        assert_eq!(causes(&|n| without_members(n.min(1))), [StallCause::NoMembers]);
-        assert_eq!(causes(&without_members), [StallCause::NoProgress]);
-    }
-
-    #[test]
-    fn an_open_transaction_is_the_cause_only_if_no_record_precedes_it() {
-        let open_at = |stable: i64, records: i64| {
-            let (group, mut lags) = observation([(Some(4), 10), (Some(0), 0)]);
-            lags.open_transactions.insert(at(0), stable);
-            lags.unread.insert((at(0), stable), ConsumerLag::of_offsets(stable, 0..10));
-            lags.unread.insert((at(0), 4), ConsumerLag { records: Some(records), age: None, deleted: 0 });
-            (group, lags)
-        };
-        assert_eq!(causes(&|_| open_at(4, 6)), [StallCause::OpenTransaction(4)]);
-        assert_eq!(causes(&|_| open_at(5, 5)), [StallCause::OpenTransaction(5)], "offset 4 is a marker");
-        assert_eq!(causes(&|_| open_at(5, 6)), [StallCause::NoProgress]);
-        assert_eq!(causes(&|_| open_at(3, 6)), [StallCause::NoProgress], "it reads uncommitted records");
-        let ends = |n: i64| if n < 4 { open_at(4, 6) } else { observation([(Some(4), 11), (Some(0), 0)]) };
-        assert!(watch(&ends).is_empty(), "the records have only just been committed");
-    }
-
-    #[test]
-    fn a_scan_that_found_no_record_is_no_stall() {
-        let without_age = |records: i64| {
-            let (group, mut lags) = observation([(Some(1), 253), (Some(0), 0)]);
-            lags.unread.insert((at(0), 1), ConsumerLag { records: Some(records), age: None, deleted: 0 });
-            (group, lags)
-        };
-        assert_eq!(stalled(&|_| without_age(52)), []);
-        assert_eq!(stalled(&|_| without_age(252)), [(0, 0)], "the records have no timestamps");
-    }
-
-    #[test]
-    fn a_partition_is_stalled_whatever_the_others_do() {
-        assert_eq!(stalled(&|n| observation([(Some(0), 10), (Some(n), n + 5)])), [(0, 0)]);
-        assert_eq!(stalled(&|n| observation([(Some(0), n), (Some(0), n / 2)])), [(0, 15_000)]);
-        assert_eq!(stalled(&|n| observation([(None, 10 + n), (Some(n), n)])), [(0, 15_000)]);
-        assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [], "it may have started at the end");
-        assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [(0, 15_000)]);
-        assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
-    }
-
-    /// A queue with ten unfinished jobs in each partition.
-    fn queue(jobs: [Jobs; 2]) -> (Group, GroupLags) {
-        let (mut group, lags) = observation([(Some(0), 99), (Some(0), 99)]);
-        for (at, jobs) in (0..).map(at).zip(jobs) {
-            group.unfinished.insert(at.clone(), 10);
-            group.waiting.insert(at.clone(), None);
-            group.jobs.insert(at, Jobs { unfinished: 10, ..jobs });
-        }
-        (Group { kind: Kind::Share, ..group }, lags)
-    }
-
-    #[test]
-    fn a_queue_is_stalled_only_if_jobs_are_due_and_none_runs_or_finishes() {
-        let ready = Jobs { scheduled: Some(0), ..Jobs::default() };
-        let waiting = Jobs { scheduled: Some(5), retrying: 3, behind_key: 2, ..ready };
-        assert_eq!(stalled(&|_| queue([ready, waiting])), [(0, 0)]);
-        assert_eq!(stalled(&|finished| queue([ready, Jobs { finished, ..waiting }])), []);
-        assert_eq!(stalled(&|retrying| queue([Jobs { retrying, ..ready }, ready])), []);
-        assert_eq!(stalled(&|_| queue([ready, Jobs { running: 1, ..ready }])), []);
-        assert_eq!(stalled(&|n| queue([Jobs { running: (n < 2).into(), ..ready }, waiting])), [(0, 15_000)]);
-        let without_members = |name: &str| {
-            let (mut group, lags) = queue([ready; 2]);
-            group.described.members.clear();
-            group.described.group_id = name.to_owned();
-            lags.has_due_records(&group, &at(0))
-        };
-        assert_eq!(["emails", "emails.redrive"].map(without_members), [true, false]);
-    }
-
-    #[test]
-    fn delayed_records_and_finished_jobs_are_no_stall() {
-        let delayed = |delay_ms| {
-            let (group, lags) = observation([(Some(0), 10), (Some(0), 0)]);
-            (group, GroupLags { delays_ms: [("t".into(), delay_ms)].into(), ..lags })
-        };
-        assert_eq!((stalled(&|_| delayed(70_000)).len(), stalled(&|_| delayed(50_000)).len()), (0, 1));
-        let share = |step: i64| {
-            let (group, lags) = observation([(Some(0), 10), (Some(0), 10)]);
-            (Group { kind: Kind::Share, unfinished: [(at(0), 9 - step), (at(1), 1 + step)].into(), ..group }, lags)
-        };
-        assert_eq!(stalled(&share), [(1, 0)]);
-    }
-}
+mod tests;

@@ -119,6 +119,24 @@ tests:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
             exp_annotations: {summary: "kafka-0 is close to its file descriptor limit", runbook: raftsman docs RaftsmanFilesRunOut}
 
+  - name: connections near their half of the file descriptors
+    interval: 1m
+    input_series:
+      - {series: 'kafka_server_socket_server_metrics_connections{namespace="a", instance="kafka-0", listener="A"}', values: 30x5}
+      - {series: 'kafka_server_socket_server_metrics_connections{namespace="a", instance="kafka-0", listener="B"}', values: 11x5}
+      - {series: 'kafka_server_socket_server_metrics_connections{namespace="b", instance="kafka-0", listener="A"}', values: 40x5}
+      - {series: 'process_open_fds{namespace="a", instance="kafka-0"}', values: 50x5}
+      - {series: 'process_max_fds{namespace="a", instance="kafka-0"}', values: 100x5}
+      - {series: 'process_max_fds{namespace="b", instance="kafka-0"}', values: 100x5}
+      - {series: 'raftsman_node_ready{namespace="a", instance="kafka-0"}', values: 1x5}
+      - {series: 'raftsman_node_ready{namespace="b", instance="kafka-0"}', values: 1x5}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RaftsmanFilesRunOut
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
+            exp_annotations: {summary: "kafka-0 is close to its file descriptor limit", runbook: raftsman docs RaftsmanFilesRunOut}
+
   - name: a failed application is a warning, but throwaway and forgotten groups are only information
     interval: 1m
     input_series:
@@ -144,6 +162,18 @@ tests:
             exp_annotations: {summary: "Consumer lag: group throwaway is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
           - exp_labels: {severity: info, abandoned: "true", namespace: a, consumergroup: forgotten, topic: orders}
             exp_annotations: {summary: "Consumer lag: group forgotten is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
+
+  - name: an application that has been down for more than a day is still a warning
+    interval: 4m
+    input_series:
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="billing"}', values: 0x10 240+240x380}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="a", instance="kafka-0", consumergroup="billing", topic="orders", partition="0"}', values: 900x390}
+    alert_rule_test:
+      - eval_time: 26h
+        alertname: RaftsmanConsumerBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
+            exp_annotations: {summary: "Consumer lag: group billing is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
 
   - name: a budget has no room for a failover, and lag is missing
     interval: 1m

@@ -1,21 +1,26 @@
 //! Measures the consumer lag for the metrics, in bounded time and memory.
 
 mod rows;
+mod uncommitted;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use raftsman_coordinator::groups::StoredGroup;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::redrive::JOURNAL_SUFFIX;
 use raftsman_replica::LagSurvey;
 use raftsman_settings::node::METRICS_LAG_MAX_OFFSETS;
-use raftsman_types::{Offset, TopicId, TopicIdPartition};
+use raftsman_types::{Offset, TopicId, TopicIdPartition, WallTime};
 use rand::seq::SliceRandom;
 
 use crate::api::BrokerState;
 pub use rows::{LagRows, PartitionLag};
+pub use uncommitted::LagMemory;
+use uncommitted::{Activity, GroupWatches, Watch, Watches};
 
 /// About this many offsets are copied and measured at a time.
 const BATCH_OFFSETS: usize = 10_000;
@@ -25,6 +30,8 @@ const TIME_LIMIT: Duration = Duration::from_secs(2);
 /// because the wait for one silent leader takes as long.
 const IDLE_TIME_LIMIT: Duration = Duration::from_secs(1);
 const LARGE_PAGE_OFFSETS: usize = 200_000;
+/// The groups that Kafka's console consumer makes up commit nothing.
+const CONSOLE_CONSUMER_PREFIX: &str = "console-consumer-";
 
 #[derive(Debug, Default)]
 pub struct LagReport {
@@ -42,7 +49,7 @@ pub struct TopicLag {
     pub partitions: LagRows,
 }
 
-/// The committed offsets whose lag is not reported, by cause.
+/// The partitions of groups whose lag is not reported, by cause.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct OmittedOffsets {
     pub over_limit: usize,
@@ -56,14 +63,31 @@ struct Candidate {
     /// `None` if the group has members.
     last_commit_ms: Option<Reverse<i64>>,
     name: Str,
+    /// The number of partitions, with or without a committed offset.
     offsets: usize,
 }
 
-/// A group's committed offsets in one topic.
-struct Committed {
+/// A group's partitions in one topic.
+struct Positions {
     group: Str,
     topic: Str,
-    positions: Vec<(TopicIdPartition, Offset)>,
+    topic_id: TopicId,
+    committed: Vec<(i32, Offset)>,
+    uncommitted: Vec<(i32, Watch)>,
+    /// `None` if the group is not expected to commit offsets for all partitions.
+    activity: Option<Activity>,
+}
+
+impl Positions {
+    /// The offsets to measure. A partition without a committed offset has the start of its log, and then the offset of
+    /// its watch if that differs.
+    fn lookups(&self) -> impl Iterator<Item = (TopicIdPartition, Offset)> {
+        let watched = self.uncommitted.iter().flat_map(|(partition, watch)| {
+            std::iter::once((*partition, 0)).chain((watch.from > 0).then_some((*partition, watch.from)))
+        });
+        let at = |partition| TopicIdPartition { topic_id: self.topic_id, partition };
+        self.committed.iter().copied().chain(watched).map(move |(partition, offset)| (at(partition), offset))
+    }
 }
 
 /// Returns the lag of the groups that this broker coordinates, as the `metrics.lag.*` settings select them. Each group has
@@ -73,7 +97,9 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     let limit = image.broker_setting(config.node_id, METRICS_LAG_MAX_OFFSETS);
     let limit = limit.or_else(|| METRICS_LAG_MAX_OFFSETS.value_in(&config.raw));
     let mut capacity = limit.map_or(usize::MAX, |limit| limit as usize);
-    let candidates = candidates(state);
+    let earlier = Arc::clone(&state.lag_memory.0.lock());
+    let mut watches = Watches::default();
+    let candidates = candidates(state, &image, &earlier);
     let total: usize = candidates.iter().map(|group| group.offsets).sum();
     let mut survey = LagSurvey::in_parts(total.min(capacity).div_ceil(BATCH_OFFSETS));
     let (mut report, mut batch, mut batched) = (LagReport::default(), Vec::new(), 0);
@@ -88,19 +114,20 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
             continue;
         }
         reported += allowed;
-        let copy = |group: &StoredGroup| committed(state, &image, &name, group, allowed);
+        let copy = |group: &StoredGroup| positions(state, &image, &name, group, earlier.of(&name), allowed);
         for topic in state.coordinator.inspect_group(&name, copy).unwrap_or_default() {
-            batched += topic.positions.len();
+            batched += topic.committed.len() + topic.uncommitted.len();
             batch.push(topic);
             if batched >= BATCH_OFFSETS {
-                report.measure(state, &mut survey, std::mem::take(&mut batch)).await;
+                report.measure(state, &mut survey, &mut watches, std::mem::take(&mut batch)).await;
                 (batched, spent) = (0, began.elapsed());
             }
         }
         let used_at = last_commit_ms.map_or(now, |Reverse(ms)| Duration::from_millis(ms.max(0).unsigned_abs()));
         report.idle_times.push((name, now.saturating_sub(used_at)));
     }
-    report.measure(state, &mut survey, batch).await;
+    report.measure(state, &mut survey, &mut watches, batch).await;
+    *state.lag_memory.0.lock() = Arc::new(watches);
     report
 }
 
@@ -108,15 +135,62 @@ fn time_limit(has_members: bool, reported_offsets: usize) -> Duration {
     if has_members || reported_offsets < LARGE_PAGE_OFFSETS { TIME_LIMIT } else { IDLE_TIME_LIMIT }
 }
 
-/// The groups that have selected offsets, the most important first.
-fn candidates(state: &BrokerState) -> Vec<Candidate> {
+/// A selected topic of a group.
+struct ReadTopic<'a> {
+    image: &'a TopicImage,
+    /// Whether partitions without a committed offset count. They do not if the members have unsubscribed.
+    is_whole: bool,
+}
+
+/// The selected topics that a group has offsets for or subscribes to. Members take their subscriptions with them when
+/// they leave, so the topics that were being watched remain.
+fn topics_of<'a>(
+    state: &BrokerState,
+    image: &'a MetadataImage,
+    group: &StoredGroup,
+    watches: Option<&GroupWatches>,
+) -> BTreeMap<&'a str, ReadTopic<'a>> {
+    let subscribed = group.subscribed_topics();
+    let is_subscription_current = subscribed.is_some() && group.has_members();
+    let by_name = |name: &Str| image.topic_by_name(name);
+    let committed = group.offsets.keys().filter_map(by_name).map(|topic| (topic, !is_subscription_current));
+    let watched = watches.filter(|_| !is_subscription_current).into_iter().flat_map(BTreeMap::keys);
+    let whole = subscribed.iter().flatten().filter_map(by_name).chain(watched.filter_map(|id| image.topic(*id)));
+    let all = committed.chain(whole.map(|topic| (topic, true)));
+    let selected = all.filter(|(topic, _)| state.config.lag_topics.matches(&topic.name));
+    let mut topics = BTreeMap::new();
+    for (image, is_whole) in selected {
+        topics.insert(&*image.name, ReadTopic { image, is_whole });
+    }
+    topics
+}
+
+fn activity(group: &StoredGroup) -> Activity {
+    let has_members = group.has_members();
+    let commits = group.offsets().map(|(.., value)| value.commit_timestamp);
+    let last_commit_ms = if has_members { None } else { commits.max() };
+    let since_ms = last_commit_ms.or(group.rebalanced_at_ms()).unwrap_or_else(now_ms);
+    Activity { has_members, since_ms }
+}
+
+fn now_ms() -> i64 {
+    WallTime::from(SystemTime::now()).0
+}
+
+/// The groups that read selected topics, the most important first.
+fn candidates(state: &BrokerState, image: &MetadataImage, watches: &Watches) -> Vec<Candidate> {
     let mut candidates = Vec::new();
     state.coordinator.visit_groups(|name, group| {
-        let topics = group.offsets.iter().filter(|(topic, _)| state.config.lag_topics.matches(topic));
-        let offsets = topics.map(|(_, partitions)| partitions.len()).sum();
-        if offsets > 0 && !name.ends_with(JOURNAL_SUFFIX) && state.config.lag_groups.matches(name) {
-            let commits = group.offsets().map(|(.., value)| value.commit_timestamp);
-            let last_commit_ms = if group.has_members() { None } else { commits.max().map(Reverse) };
+        if name.ends_with(JOURNAL_SUFFIX) || !state.config.lag_groups.matches(name) {
+            return;
+        }
+        let count = |(name, topic): (&str, ReadTopic<'_>)| match topic.is_whole {
+            true => topic.image.partitions.len(),
+            false => group.offsets.get(name).map_or(0, BTreeMap::len),
+        };
+        let offsets = topics_of(state, image, group, watches.of(name)).into_iter().map(count).sum();
+        if offsets > 0 {
+            let last_commit_ms = (!group.has_members()).then(|| Reverse(activity(group).since_ms));
             candidates.push(Candidate { last_commit_ms, name: name.clone(), offsets });
         }
     });
@@ -124,45 +198,69 @@ fn candidates(state: &BrokerState) -> Vec<Candidate> {
     candidates
 }
 
-/// Copies at most `capacity` of a group's selected offsets.
-fn committed(
+/// Copies at most `capacity` of a group's selected partitions.
+fn positions(
     state: &BrokerState,
     image: &MetadataImage,
     name: &Str,
     group: &StoredGroup,
+    watches: Option<&GroupWatches>,
     mut capacity: usize,
-) -> Vec<Committed> {
+) -> Vec<Positions> {
+    let is_commit_expected = group.subscribed_topics().is_some() && !name.starts_with(CONSOLE_CONSUMER_PREFIX);
+    let activity = is_commit_expected.then(|| activity(group));
     let mut all = Vec::new();
-    for (topic_name, offsets) in group.offsets.iter().filter(|(topic, _)| state.config.lag_topics.matches(topic)) {
-        let Some(topic) = image.topic_by_name(topic_name) else { continue };
+    for (topic_name, ReadTopic { image: topic, is_whole }) in topics_of(state, image, group, watches) {
         // An offset may belong to a deleted topic with the same name.
-        let current = offsets.iter().filter(|(partition, value)| {
+        let offsets = group.offsets.get(topic_name).into_iter().flatten().filter(|(partition, value)| {
             [TopicId::ZERO, topic.id].contains(&TopicId(value.topic_id)) && topic.partition(**partition).is_some()
         });
-        let at = |partition| TopicIdPartition { topic_id: topic.id, partition };
-        let positions = Vec::from_iter(current.take(capacity).map(|(partition, value)| (at(*partition), value.offset)));
-        capacity -= positions.len();
-        all.push(Committed { group: name.clone(), topic: topic_name.clone(), positions });
+        let committed = Vec::from_iter(offsets.take(capacity).map(|(partition, value)| (*partition, value.offset)));
+        capacity -= committed.len();
+        let lacks_offset = |partition: &&i32| committed.binary_search_by_key(*partition, |it| it.0).is_err();
+        let others = topic.partitions.keys().filter(lacks_offset).take(if is_whole { capacity } else { 0 });
+        let watch = |partition: &i32| watches?.get(&topic.id)?.get(partition).copied();
+        let uncommitted = Vec::from_iter(others.map(|partition| (*partition, watch(partition).unwrap_or_default())));
+        capacity -= uncommitted.len();
+        let (group, topic_id) = (name.clone(), topic.id);
+        all.push(Positions { group, topic: Str::copy_from(topic_name), topic_id, committed, uncommitted, activity });
     }
     all
 }
 
 impl LagReport {
-    async fn measure(&mut self, state: &BrokerState, survey: &mut LagSurvey, batch: Vec<Committed>) {
-        let positions = Vec::from_iter(batch.iter().flat_map(|topic| &topic.positions));
-        let order = lookup_order(batch.iter().map(|topic| topic.positions.len()));
-        let asked = order.iter().map(|index| *positions[*index]).collect();
+    async fn measure(
+        &mut self,
+        state: &BrokerState,
+        survey: &mut LagSurvey,
+        watches: &mut Watches,
+        batch: Vec<Positions>,
+    ) {
+        let positions = Vec::from_iter(batch.iter().flat_map(Positions::lookups));
+        let order = lookup_order(batch.iter().map(|topic| topic.lookups().count()));
+        let asked = order.iter().map(|index| positions[*index]).collect();
         let mut unread = vec![None; order.len()];
+        // The ages are measured later, so no record appears to be newer than it is.
+        let now_ms = now_ms();
         for (index, lag) in order.into_iter().zip(state.replicas.survey_lag(survey, asked).await) {
             unread[index] = lag;
-            self.omitted.unavailable += usize::from(lag.is_none());
         }
         let mut unread = unread.into_iter();
-        for Committed { group, topic, positions } in batch {
-            let lags = positions.into_iter().zip(unread.by_ref());
-            let lags =
-                lags.map(|((at, committed), unread)| PartitionLag { partition: at.partition, committed, unread });
-            self.topics.push(TopicLag { group, topic, partitions: lags.collect() });
+        for Positions { group, topic, topic_id, committed, uncommitted, activity } in batch {
+            let mut lags = Vec::new();
+            for ((partition, offset), unread) in committed.into_iter().zip(unread.by_ref()) {
+                lags.push(PartitionLag { partition, committed: Some(offset), unread, uncommitted_records: 0 });
+            }
+            for (partition, mut watch) in uncommitted {
+                let retained = unread.next().flatten();
+                let watched = if watch.from > 0 { unread.next().flatten() } else { retained };
+                lags.push(watch.observe(partition, retained.zip(watched), activity, now_ms));
+                if activity.is_some() {
+                    watches.keep(&group, topic_id, partition, watch);
+                }
+            }
+            self.omitted.unavailable += lags.iter().filter(|lag| lag.unread.is_none()).count();
+            self.topics.push(TopicLag { group, topic, partitions: lags.into_iter().collect() });
         }
     }
 }

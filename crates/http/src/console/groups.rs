@@ -50,7 +50,7 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     while !rest.is_empty() {
         let (asked, mut groups) = lag::describe_next(&user.client, &mut rest, BATCH_OFFSETS).await;
         described += groups.len();
-        groups.iter_mut().for_each(|group| hide_topics(group, &user));
+        groups.iter_mut().for_each(|group| hide_topics(&console, group, &user));
         groups.retain(|group| topic.is_none_or(|topic| group.partitions().iter().any(|at| *at.topic == *topic)));
         let lags = lag::measure(&console, &user.client, &groups, lag::uncommitted(&groups)).await;
         let details: BTreeMap<_, _> = groups.iter().map(|group| (&group.described.group_id, group)).collect();
@@ -71,8 +71,10 @@ pub(super) fn lacks_coordinator(image: &MetadataImage) -> bool {
     offsets.is_some_and(|topic| topic.partitions.values().any(|partition| partition.leader.is_none()))
 }
 
-/// Brokers pass on the assignments of a classic group without looking into them.
-fn hide_topics(group: &mut Group, user: &ConsoleUser) {
+/// Brokers pass on the assignments of a classic group without looking into them. They omit the offsets of topics that
+/// the user may not describe, so only the history shows that the lag is incomplete.
+fn hide_topics(console: &Shared, group: &mut Group, user: &ConsoleUser) {
+    group.coverage.has_hidden_topics |= console.history.has_hidden_topics(&group.described.group_id, user);
     for member in &mut group.described.members {
         member.assignment.retain(|at| user.may_describe(Resource::Topic(&at.topic)));
     }
@@ -99,7 +101,7 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
     console.history.open().await;
     let kind = Kind::look_up(&user.client, name).await?;
     let mut group = ask(user.client.clone(), name.to_owned(), kind).await?;
-    hide_topics(&mut group, &user);
+    hide_topics(&console, &mut group, &user);
     if group.described.state == "Dead" && group.committed.is_empty() {
         let message = format!("there is no group {name:?}; it may have been deleted, or its offsets expired");
         return Err(Failure::not_found(message));
@@ -176,6 +178,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::time::Duration;
 
+    use raftsman_client::any_group::Coverage;
     use raftsman_client::group_lag::ConsumerLag;
     use raftsman_client::{CommittedOffset, GroupDescription, GroupMember};
 
@@ -208,6 +211,7 @@ mod tests {
             unfinished,
             waiting: BTreeMap::new(),
             jobs: BTreeMap::new(),
+            coverage: Coverage::default(),
         };
         let unread = ConsumerLag { records: Some(6), age: Some(Duration::from_secs(2)), deleted: 0 };
         for (kind, unread, retained, expected) in [

@@ -1,6 +1,7 @@
-//! Writes the consumer lag in pieces, because its text can be larger than the node's memory.
+//! Writes the replication lag, and the consumer lag in pieces, because its text can be larger than the node's memory.
 
 use raftsman_broker::lag::{LagReport, PartitionLag, TopicLag};
+use raftsman_replica::ReplicationLags;
 
 use super::page::{Label, Page};
 use super::table::*;
@@ -14,12 +15,13 @@ enum Number {
     Seconds(f64),
 }
 
-static METRICS: [(&Metric, Value); 5] = [
-    (&GROUP_OFFSET, |lag| Some(Number::Whole(lag.committed))),
+static METRICS: [(&Metric, Value); 6] = [
+    (&GROUP_OFFSET, |lag| lag.committed.map(Number::Whole)),
+    (&GROUP_UNCOMMITTED, |lag| (lag.uncommitted_records > 0).then_some(Number::Whole(lag.uncommitted_records))),
     (&GROUP_LAG, |lag| lag.unread?.records.map(Number::Whole)),
     (&GROUP_DELETED_RECORDS, |lag| lag.unread.filter(|it| it.deleted > 0).map(|it| Number::Whole(it.deleted))),
     (&GROUP_OUT_OF_RANGE, |lag| {
-        lag.unread.filter(|it| it.deleted > 0 || it.records.is_none()).map(|_| Number::Whole(1))
+        lag.committed.and(lag.unread).filter(|it| it.deleted > 0 || it.records.is_none()).map(|_| Number::Whole(1))
     }),
     (&GROUP_LAG_SECONDS, |lag| lag.unread?.age.map(|age| Number::Seconds(age.as_secs_f64()))),
 ];
@@ -29,6 +31,19 @@ pub(super) fn write_omitted(page: &mut Page, LagReport { omitted, .. }: &LagRepo
         [("limit", omitted.over_limit), ("timeout", omitted.late), ("unavailable", omitted.unavailable)]
     {
         page.sample(&LAG_OMITTED, [Label::Text(cause)], count);
+    }
+}
+
+pub(super) fn write_replication(page: &mut Page, lags: &ReplicationLags) {
+    match lags.values().flatten().max().unwrap_or(&0) {
+        // A known lag takes precedence, because NaN would silence an alert on it.
+        0 if lags.values().any(Option::is_none) => page.value(&MAX_LAG, f64::NAN),
+        max => page.value(&MAX_LAG, max),
+    }
+    for ((topic, partition), lag) in lags {
+        if let Some(lag) = lag {
+            page.sample(&FOLLOWER_LAG, [Label::Text(topic), (*partition).into()], lag);
+        }
     }
 }
 
@@ -84,12 +99,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_unknown_replication_lag_is_never_zero() {
+        for (lags, max) in [([Some(0), Some(0)], "0"), ([Some(0), None], "NaN"), ([Some(7), None], "7")] {
+            let mut page = Page::default();
+            write_replication(&mut page, &(0..).map(|partition| ("t".into(), partition)).zip(lags).collect());
+            let text = page.finish();
+            assert!(text.contains(&format!("_maxlag {max}\n")), "{text}");
+            assert_eq!(text.contains(r#"partition="1""#), lags[1].is_some(), "{text}");
+        }
+    }
+
+    #[test]
     fn a_large_report_comes_in_small_pieces_with_each_metric_in_one_block() {
         let unread = Some(ConsumerLag { records: Some(4), age: None, deleted: 0 });
+        let lag = |partition| PartitionLag { partition, committed: Some(7), unread, uncommitted_records: 0 };
         let topic = |group| TopicLag {
             group: format!("\"{group}").into(),
             topic: "t".into(),
-            partitions: (0..100).map(|partition| PartitionLag { partition, committed: 7, unread }).collect(),
+            partitions: (0..100).map(lag).collect(),
         };
         let mut pieces =
             Pieces::new(Page::default(), LagReport { topics: (0..200).map(topic).collect(), ..LagReport::default() });

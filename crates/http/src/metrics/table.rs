@@ -53,6 +53,9 @@ metrics! {
     "Node" {
         NODE_READY = Gauge "raftsman_node_ready" []
             "1 once the node is serving requests, otherwise 0.";
+        CONDITION = Gauge "raftsman_condition" ["condition", "severity"]
+            "The [findings](troubleshooting.md#health-findings) of this kind that the node currently reports. Absent \
+             if there is none. Findings that need a view of the whole cluster, such as a lost quorum, are not included.";
         BUILD_INFO = Gauge "raftsman_build_info" ["version", "commit"]
             "Always 1. The labels are the version of Raftsman and the git commit of the build, if known.";
         CLUSTER_INFO = Gauge "raftsman_cluster_info" ["raftsman_cluster_id"]
@@ -182,9 +185,11 @@ metrics! {
         PARTITION_UNDER_REPLICATED = Gauge "kafka_cluster_partition_underreplicated" ["topic", "partition"]
             "1 if the partition is under-replicated, otherwise 0. Reported by the leader.";
         MAX_LAG = Gauge "kafka_server_replicafetchermanager_maxlag" []
-            "Maximum replication lag among this broker's follower replicas, in committed records.";
+            "Maximum replication lag among this broker's follower replicas, in committed records. NaN instead of 0 if \
+             any lag is unknown.";
         FOLLOWER_LAG = Gauge "kafka_server_fetcherlagmetrics_consumerlag" ["topic", "partition"]
-            "Replication lag of a follower replica, in committed records.";
+            "Committed records that a follower replica lacks. Absent if the replica may be outside the ISR and no \
+             leader responds.";
         REPLICATED_IN = Counter "kafka_server_brokertopicmetrics_replicationbytesin_total" []
             "Bytes of records received from leaders.";
         REPLICATED_OUT = Counter "kafka_server_brokertopicmetrics_replicationbytesout_total" []
@@ -323,7 +328,7 @@ metrics! {
              after an election, the count includes every record in the dead-letter partition.";
         SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
             "Time since the first unfinished record that is due for delivery became due, based on its timestamp. 0 if \
-             no record is due. Absent while the time is unknown.";
+             no record is due. A record is not due during its retry backoff. Absent while the time is unknown.";
         SHARE_PENDING_DEAD_LETTERS = Gauge "raftsman_share_pending_dead_letters" ["group", "topic", "partition"]
             "Failed records that are not in the dead-letter topic yet.";
         SHARE_ABANDONED = Counter "raftsman_share_abandoned_records_total" ["group", "topic", "partition"]
@@ -365,7 +370,10 @@ metrics! {
             "Committed offset of the group. Reported only by the group coordinator.";
         GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"]
             "Consumer lag in records, excluding deleted records and transaction markers. Absent if the committed \
-             offset is beyond the end of the log.";
+             offset is beyond the end of the log, or if the group has none and may have skipped older records.";
+        GROUP_UNCOMMITTED = Gauge "raftsman_consumergroup_uncommitted_records" ["consumergroup", "topic", "partition"]
+            "Records in a partition for which the group has no committed offset, which are an upper bound on its lag. \
+             Absent if there are none.";
         GROUP_DELETED_RECORDS = Gauge "raftsman_consumergroup_deleted_records" ["consumergroup", "topic", "partition"]
             "Upper bound on the number of records that were deleted before the group read them. Absent if there are \
              none.";

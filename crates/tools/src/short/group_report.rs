@@ -6,7 +6,9 @@ use std::time::{Duration, Instant, SystemTime};
 use clap::Args;
 use futures::StreamExt;
 use raftsman_client::any_group::{self, Group, Kind};
-use raftsman_client::group_lag::{ConsumerLag, GroupLags, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls};
+use raftsman_client::group_lag::{
+    ConsumerLag, GroupLags, LagBounds, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls,
+};
 use raftsman_client::{Client, GroupListing, GroupMember, WaitingRecords};
 use raftsman_settings::topic;
 use raftsman_types::{ErrorCode, TopicPartition, WallTime, listed, span};
@@ -27,6 +29,9 @@ pub struct StallCheck {
     /// are any, unless their group has no members and commits nothing.
     #[arg(long)]
     check_stalls: bool,
+    /// Also exit with 1 if records wait for a group without members, or an offset is out of range.
+    #[arg(long, requires = "check_stalls")]
+    fail_on_warnings: bool,
 }
 
 /// Groups with their lag.
@@ -34,13 +39,14 @@ struct Survey {
     groups: Vec<Group>,
     lags: GroupLags,
     stalls: Stalls,
+    check: StallCheck,
     /// The partitions whose lag comes from offsets alone, and why.
     unscanned: BTreeMap<TopicPartition, String>,
     completeness: Result<(), Failure>,
 }
 
 impl Survey {
-    async fn take(client: &Client, groups: Vec<Group>) -> Result<Survey, Failure> {
+    async fn take(client: &Client, groups: Vec<Group>, check: StallCheck) -> Result<Survey, Failure> {
         let partitions = BTreeSet::from_iter(groups.iter().flat_map(Group::partitions));
         let ranges = LogRanges::ask(client, partitions.into_iter().cloned().collect()).await?;
         let completeness = ranges.check_complete();
@@ -62,10 +68,11 @@ impl Survey {
             let end = lags.ends.get(at).unwrap_or(stable);
             lags.unread.entry((at.clone(), *stable)).or_insert(ConsumerLag::of_offsets(*stable, *stable..*end));
         }
-        Ok(Survey { groups, lags, stalls: Stalls::default(), unscanned, completeness })
+        Ok(Survey { groups, lags, stalls: Stalls::default(), check, unscanned, completeness })
     }
 
-    /// Repeats the survey after the longest commit interval, unless no records wait.
+    /// Repeats the survey after the longest commit interval, unless no records wait. In a partition without a committed
+    /// offset, only records that arrive meanwhile are certain to be unread, so they get an interval of their own.
     async fn find_stalls(mut self, client: &Client) -> Result<Survey, Failure> {
         let topics = BTreeSet::from_iter(self.lags.ends.keys().map(|at| &*at.topic));
         let delays = client.topic_config(&Vec::from_iter(topics), topic::DELIVERY_DELAY_MS.name()).await?;
@@ -76,20 +83,29 @@ impl Survey {
         if stalls.groups_with_backlog().is_empty() {
             return Ok(self);
         }
+        self = self.repeat(client).await?;
+        stalls.observe(MAX_COMMIT_INTERVAL_MS, &self.groups, &self.lags);
+        if stalls.has_new_uncommitted_records() {
+            self = self.repeat(client).await?;
+            stalls.observe(2 * MAX_COMMIT_INTERVAL_MS, &self.groups, &self.lags);
+        }
+        Ok(Survey { stalls, ..self })
+    }
+
+    async fn repeat(self, client: &Client) -> Result<Survey, Failure> {
         complain!("Watching for progress for {}.", span(MAX_COMMIT_INTERVAL_MS));
         tokio::time::sleep(Duration::from_millis(MAX_COMMIT_INTERVAL_MS.unsigned_abs())).await;
         let mut groups = Vec::new();
         for group in &self.groups {
             groups.push(any_group::ask(client.clone(), group.described.group_id.clone(), group.kind).await?);
         }
-        let mut later = Survey::take(client, groups).await?;
+        let mut later = Survey::take(client, groups, self.check).await?;
         later.lags.delays_ms = self.lags.delays_ms;
-        stalls.observe(MAX_COMMIT_INTERVAL_MS, &later.groups, &later.lags);
-        Ok(Survey { stalls, ..later })
+        Ok(later)
     }
 
     async fn with_check(client: &Client, groups: Vec<Group>, check: StallCheck) -> Result<Survey, Failure> {
-        let survey = Survey::take(client, groups).await?;
+        let survey = Survey::take(client, groups, check).await?;
         if check.check_stalls { survey.find_stalls(client).await } else { Ok(survey) }
     }
 
@@ -99,6 +115,15 @@ impl Survey {
         let mut problems = Vec::from_iter(group.committed.keys().filter_map(out_of_range));
         let stalls = self.stalls.of(&group.described.group_id);
         problems.extend(stalls.iter().map(|stall| (stall.at.clone(), describe_stall(stall))));
+        if self.check.check_stalls && group.described.members.is_empty() {
+            for (at, records) in self.lags.uncommitted_records(group) {
+                if !group.may_ignore(at) && stalls.iter().all(|stall| stall.at != *at) {
+                    let problem =
+                        format!("no offset is committed, and the group has no members; the lag is up to {records}");
+                    problems.push((at.clone(), problem));
+                }
+            }
+        }
         problems
     }
 
@@ -118,6 +143,7 @@ impl Survey {
             for (at, problem) in self.problems(group) {
                 complain!("WARN group {} in {at}: {problem}", printable(&group.described.group_id));
             }
+            self.explain_unknown_lag(group);
             let capped = Vec::from_iter(group.committed.keys().filter(|at| self.lags.is_upper_bound(group, at)));
             if !capped.is_empty() {
                 let (name, capped) = (printable(&group.described.group_id), listed(capped, 5));
@@ -132,9 +158,28 @@ impl Survey {
         }
         let mut stalled = self.stalls.groups_with_backlog();
         stalled.retain(|name| self.stalls.of(name).iter().any(|stall| stall.cause != StallCause::NoMembers));
-        match stalled.is_empty() {
-            true => Ok(()),
-            false => Err(Failure::Message(format!("stalled groups: {}", printable(&listed(stalled, 10))))),
+        if !stalled.is_empty() {
+            return Err(Failure::Message(format!("stalled groups: {}", printable(&listed(stalled, 10)))));
+        }
+        let warned = self.groups.iter().filter(|group| self.check.fail_on_warnings && !self.problems(group).is_empty());
+        match Vec::from_iter(warned.map(|group| &group.described.group_id)) {
+            names if names.is_empty() => Ok(()),
+            names => Err(Failure::Message(format!("groups with warnings: {}", printable(&listed(names, 10))))),
+        }
+    }
+
+    fn explain_unknown_lag(&self, group: &Group) {
+        let name = printable(&group.described.group_id);
+        let uncommitted = self.lags.uncommitted_records(group);
+        if !uncommitted.is_empty() {
+            let records: i64 = uncommitted.iter().map(|(_, records)| records).sum();
+            let partitions = listed(uncommitted.iter().map(|(at, _)| at), 5);
+            complain!(
+                "Group {name} has no committed offset in {partitions}, so its lag there is between 0 and {records}."
+            );
+        }
+        if group.coverage.has_hidden_topics {
+            complain!("WARN the lag of group {name} is unknown, because it needs Describe on all its topics");
         }
     }
 }
@@ -183,13 +228,14 @@ pub(super) async fn list(client: &Client, check: StallCheck, format: Format) -> 
     let groups: BTreeMap<_, _> = survey.groups.iter().map(|group| (&group.described.group_id, group)).collect();
     let row = |it: &GroupListing| {
         let group = groups.get(&it.group_id);
+        let lag = group.map_or(LagBounds::UNKNOWN, |group| survey.lags.total(group));
         let row = json!({
             "group": it.group_id,
             "type": Kind::of(it).name(),
             "protocol": it.protocol_type,
             "state": it.state,
-            "lag": group.and_then(|group| survey.lags.total(group).exact()),
         });
+        let row = with_lag(lag, row);
         match group {
             Some(group) => survey.with_problems(group, row),
             None => row,
@@ -254,26 +300,36 @@ fn description(group: &Group, lags: &GroupLags) -> Value {
         }
     }
     let partitions = readers.iter().map(|(&at, clients)| {
-        json!({
+        let partition = json!({
             "topic": &*at.topic,
             "partition": at.partition,
             "offset": group.committed.get(at).map(|committed| committed.offset),
             "end_offset": lags.ends.get(at),
-            "lag": lags.lag(group, at).exact(),
             "time_lag_ms": lags.age_ms(group, at),
             "client_ids": clients,
-        })
+        });
+        with_lag(lags.lag(group, at), partition)
     });
-    json!({
+    let described = json!({
         "group": group.described.group_id,
         "type": group.type_name(),
         "state": group.described.state,
         "coordinator": group.described.coordinator,
-        "lag": lags.total(group).exact(),
         "partitions": partitions.collect::<Value>(),
         "members": group.described.members.iter().map(member).collect::<Value>(),
         "waiting": group.waiting.iter().map(|(at, records)| waiting(at, *records)).collect::<Value>(),
-    })
+    });
+    with_lag(lags.total(group), described)
+}
+
+/// Adds `lag`, and its bounds if it is not exact.
+fn with_lag(bounds: LagBounds, mut object: Value) -> Value {
+    object["lag"] = bounds.exact().into();
+    if bounds.exact().is_none() {
+        object["min_lag"] = bounds.min.into();
+        object["max_lag"] = bounds.max.into();
+    }
+    object
 }
 
 /// The records that a share group cannot receive yet.

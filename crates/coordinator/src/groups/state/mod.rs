@@ -22,6 +22,7 @@ pub use self::record::{Record, RecordKey, Subject};
 use self::share::ShareGroup;
 use self::streams::StreamsGroup;
 use self::tally::{Delta, Tally};
+use super::consumer_protocol::{CONSUMER_PROTOCOL_TYPE, subscribed_topics};
 use crate::runtime::{Budget, Record as _};
 
 /// The result of replaying one `__consumer_offsets` partition. Only [`State::replay`] changes it.
@@ -199,6 +200,29 @@ impl StoredGroup {
         self.metadata.as_ref().is_some_and(|group| !group.members.is_empty())
             || self.consumer.as_ref().is_some_and(|group| !group.is_empty())
             || self.streams.as_ref().is_some_and(|group| !group.is_empty())
+    }
+
+    /// The topics that the members subscribe to, or that the topology reads. `None` if the group is not one of
+    /// subscribing consumers, for example because its consumers assign their own partitions.
+    pub fn subscribed_topics(&self) -> Option<BTreeSet<Str>> {
+        if let Some(group) = &self.streams {
+            return Some(group.input_topics());
+        }
+        if let Some(group) = &self.consumer {
+            return Some(group.subscribed_topics());
+        }
+        let group = self.metadata.as_ref().filter(|group| group.protocol_type.as_str() == CONSUMER_PROTOCOL_TYPE)?;
+        Some(group.members.iter().filter_map(|it| subscribed_topics(it.subscription.clone())).flatten().collect())
+    }
+
+    /// The time of the group's last rebalance, in milliseconds since the Unix epoch.
+    pub fn rebalanced_at_ms(&self) -> Option<i64> {
+        let times = [
+            self.metadata.as_ref().map(|group| group.current_state_timestamp),
+            self.consumer.as_ref().map(|group| group.assigned_at_ms()),
+            self.streams.as_ref().map(|group| group.assigned_at_ms()),
+        ];
+        times.into_iter().flatten().max().filter(|time_ms| *time_ms > 0)
     }
 
     /// Returns the group's committed offsets as (topic, partition, value).

@@ -14,7 +14,8 @@ use axum::extract::State;
 use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
 use raftsman_client::group_lag::Stall;
-use raftsman_metadata::Resource;
+use raftsman_metadata::{ConfigResourceType, MetadataImage, Resource};
+use raftsman_settings::group;
 use serde_json::{Value, json};
 use tokio::sync::{Notify, watch};
 
@@ -68,6 +69,11 @@ impl History {
         trend::trend(&samples.times, &points?)
     }
 
+    /// Whether a group has read a topic that the user may not describe.
+    pub fn has_hidden_topics(&self, group: &str, user: &ConsoleUser) -> bool {
+        self.recording.lock().samples.of_group(group, &|topic| !user.may_describe(Resource::Topic(topic))).is_some()
+    }
+
     /// A group's stalled partitions in the topics that the user may describe.
     pub fn stalls(&self, group: &str, user: &ConsoleUser) -> Vec<Stall> {
         let mut stalls = self.recording.lock().stalls.of(group);
@@ -105,6 +111,13 @@ pub(crate) async fn history(State(console): State<Shared>, user: ConsoleUser, qu
         let points = of_group(name).unwrap_or_default();
         view["groups"] = json!([lag(name, &points)]);
         view["consumed"] = rates(&samples.times, &points, trend::consumed);
+        let image = console.metadata.load();
+        let is_visible = |topic: &String| !points.is_empty() && user.may_describe(Resource::Topic(topic));
+        if let Some(topic) = own_dead_letter_topic(&image, name).filter(is_visible) {
+            let dead = samples.of_topics(&[&topic]);
+            view["dead"] = rates(&samples.times, &dead, |_, point| point.produced);
+            view["consumed"] = rates(&samples.times, &without_dead(&points, &dead), |_, point| point.produced);
+        }
         points
     } else {
         let peak = |name| Some((of_group(name)?.iter().map(|point| point.lag).fold(0.0, f64::max), name));
@@ -122,6 +135,29 @@ pub(crate) async fn history(State(console): State<Shared>, user: ConsoleUser, qu
     };
     view["produced"] = rates(&samples.times, &points, |_, point| point.produced);
     Ok(Json(view))
+}
+
+/// A share group's dead-letter topic, unless another group writes to it too.
+fn own_dead_letter_topic(image: &MetadataImage, group: &str) -> Option<String> {
+    let setting = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
+    let topic = image.group_setting(group, setting).filter(|topic| image.topic_by_name(topic).is_some())?;
+    let groups = image.configs_of(ConfigResourceType::Group);
+    let writers = groups.filter(|(_, settings)| setting.set_in(*settings).as_ref() == Some(&topic));
+    (writers.count() == 1).then_some(topic)
+}
+
+/// Returns, as `produced`, the jobs that have left a queue's backlog without becoming dead letters. A dead letter is
+/// written before its job leaves the backlog, so it can be one sample early.
+fn without_dead(queue: &[Point], dead: &[Point]) -> Vec<Point> {
+    let mut finished = vec![Point::UNKNOWN];
+    let mut early = 0.0;
+    for (pair, dead) in queue.windows(2).zip(dead.iter().skip(1)) {
+        let left = trend::consumed(pair[0], pair[1]);
+        let rest = left - early - dead.produced;
+        early = if rest < 0.0 { dead.produced.min(-rest) } else { 0.0 };
+        finished.push(Point { produced: if left >= 0.0 && rest < 0.0 { 0.0 } else { rest }, lag: 0.0 });
+    }
+    finished
 }
 
 /// Records per second in the interval before each sample.
@@ -146,6 +182,20 @@ fn recent_rate(times: &[i64], points: &[Point]) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn dead_jobs_are_not_finished() {
+        let points =
+            |produced: [f64; 4], lag: [f64; 4]| [0, 1, 2, 3].map(|i| Point { produced: produced[i], lag: lag[i] });
+        for (lag, dead, expected) in [
+            ([0.0; 4], [0.0, 10.0, 1.0, 0.0], "[0.0, 9.0, 10.0]"),
+            ([0.0, 4.0, 0.0, 0.0], [0.0, 10.0, 10.0, 10.0], "[0.0, 0.0, 0.0]"),
+            ([0.0; 4], [0.0, f64::NAN, 0.0, 0.0], "[NaN, 10.0, 10.0]"),
+        ] {
+            let finished = without_dead(&points([10.0; 4], lag), &points(dead, [0.0; 4]));
+            assert_eq!(format!("{:?}", Vec::from_iter(finished[1..].iter().map(|it| it.produced))), expected);
+        }
+    }
 
     #[test]
     fn a_rate_covers_the_last_minute_without_gaps() {

@@ -47,7 +47,7 @@ export function lagCaveats({ partitions }) {
     outOfRange.length > 0 && h('p.stale', {}, outOfRange.slice(0, NAMED).map(({ topic, partition, rangeProblem }) => `In ${topic}-${partition}, ${rangeProblem}. `),
       outOfRange.length > NAMED && `The offsets of ${plural(outOfRange.length - NAMED, 'more partition')} are out of range. `, 'Consumers continue according to auto.offset.reset.'),
     silent > 0 && h('p.stale', {}, `The lag is unknown in ${plural(silent, 'partition')} whose leader is missing or not responding.`),
-    uncommitted > 0 && h('p.stale', {}, `The group has committed no offset in ${plural(uncommitted, 'partition')}, so all records there may be unread. The chart includes them.`),
+    uncommitted > 0 && h('p.stale', {}, `The group has committed no offset in ${plural(uncommitted, 'partition')}, so all records there may be unread.`),
   ];
 }
 
