@@ -29,3 +29,4 @@ pub mod telemetry;
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};
 pub use config::BrokerConfig;
 pub use deletion::suspend_deletion;
+pub use raftsman_replica::MIN_HUNG_TIME;

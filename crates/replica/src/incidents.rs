@@ -11,6 +11,7 @@ use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plura
 use tracing::Level;
 
 use crate::LastingCauses;
+use crate::troubles::Trouble;
 
 /// An incident's aggregated line is logged once the incident has not recurred for this long.
 const QUIET: Duration = Duration::from_millis(500);
@@ -69,6 +70,17 @@ impl Incident {
                 Level::ERROR
             }
             _ => Level::WARN,
+        }
+    }
+
+    /// The event and its cause, if the node warns of this incident for a while.
+    pub fn trouble(&self) -> Option<(Trouble, &'static str)> {
+        match self {
+            Incident::Truncated { committed: true, .. } => Some((Trouble::RecordsDropped, "")),
+            Incident::RemoteGap => Some((Trouble::RemoteGap, "")),
+            Incident::Lost => Some((Trouble::ReplicaLost, "")),
+            Incident::SetAside(reason) => Some((Trouble::SetAside, reason)),
+            _ => None,
         }
     }
 

@@ -25,6 +25,7 @@ use crate::partition::Partition;
 use crate::partition::core::{Core, Directory, FetchStream};
 use crate::partition::serving::Certainty;
 use crate::subscriptions::spread::{stream_count, stream_of};
+use crate::troubles::Trouble;
 
 /// The parts of the replica manager. A step that needs few of them takes only those.
 pub(crate) struct Replicas {
@@ -118,6 +119,7 @@ impl Replicas {
     }
 
     pub fn begin_move(&self, replica: Arc<Partition>, copy: Arc<Partition>, to: usize) {
+        self.core.troubles.clear(Trouble::MoveFailed, Some(replica.at));
         self.moves.begin(DirectoryMove::new(replica, copy, to), self.core.now());
         if let Err(error) = self.drivers.start_movers(self) {
             tracing::error!("a replica does not move to another log directory yet: cannot start a thread: {error}");

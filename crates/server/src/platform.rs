@@ -1,15 +1,20 @@
 //! The limits of the machine and the state of the allocator, which each operating system reports differently.
 
 #[cfg(target_os = "linux")]
-pub(crate) use linux::{max_open_files, memory_bytes};
+pub(crate) use linux::{max_open_files, memory_bytes, mounts};
 #[cfg(not(target_os = "linux"))]
-pub(crate) use portable::{max_open_files, memory_bytes};
+pub(crate) use portable::{max_open_files, memory_bytes, mounts};
 
 #[cfg(target_os = "linux")]
 mod linux {
     use std::path::Path;
 
     use rustix::process::Rlimit;
+
+    /// The mounted file systems, in the format of `/etc/fstab`.
+    pub(crate) fn mounts() -> Option<String> {
+        std::fs::read_to_string("/proc/self/mounts").ok()
+    }
 
     /// The memory of the machine, or of the control group if that is less.
     pub(crate) fn memory_bytes() -> u64 {
@@ -117,6 +122,12 @@ mod portable {
         let Ok(mut system) = System::new() else { return u64::MAX };
         system.refresh_memory();
         Some(system.total_memory()).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX)
+    }
+
+    /// Mount points are not checked, because macOS mounts its disks without `/etc/fstab`.
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) fn mounts() -> Option<String> {
+        None
     }
 
     pub(crate) fn max_open_files(limit: Rlimit) -> Option<u64> {

@@ -103,8 +103,10 @@ impl Housekeeping {
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
             for directory in inner.directories.online() {
+                directory.disk.set_probe_since(Some(core.now()));
                 directory.check_presence(core);
                 directory.check_space();
+                directory.disk.set_probe_since(None);
             }
             apply_retention_if_full(inner);
             let active = Partition::take_active(core);

@@ -94,9 +94,11 @@ impl WriteBehind {
 
     fn sync(&mut self) -> bool {
         let tickets: Vec<&FlushTicket> = self.unsynced.iter().map(|(_, ticket)| ticket).collect();
-        self.directory.files.begin_syncs(&tickets, &|| ());
+        let record_progress = || self.directory.disk.set_rotation_since(Some(self.core.now()));
+        self.directory.files.begin_syncs(&tickets, &record_progress);
         let mut are_synced = true;
         for (partition, ticket) in self.unsynced.drain(..) {
+            record_progress();
             log_sync_error(ticket.sync());
             are_synced &= partition.flushed(ticket, &self.directory);
         }
@@ -128,8 +130,13 @@ impl WriteBehind {
 /// Rotates a directory's journal whenever that is due, until the replicas are shut down or dropped.
 pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>) {
     while directory.turns.next(|| core.now()) {
+        let record_progress = || directory.disk.set_rotation_since(Some(core.now()));
+        record_progress();
         if let Some(mut turn) = inner.upgrade().and_then(|inner| WriteBehind::begin(&inner, directory)) {
-            while turn.step() && directory.turns.pause(PAUSE) {}
+            while turn.step() && directory.turns.pause(PAUSE) {
+                record_progress();
+            }
         }
+        directory.disk.set_rotation_since(None);
     }
 }

@@ -245,6 +245,7 @@ fn pause_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     other.advance_generation(core);
     let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_stall_timeout;
     if works && hung.is_hung(core.now()) {
+        hung.has_hung.store(true, Ordering::Release);
         hung.pause(core, &format!("its disk hangs, while the disk of {} responds", other.path.display()));
     }
     hung.is_compared.store(false, Ordering::Release);

@@ -31,6 +31,7 @@ pub(crate) trait DirectoryOwner: Sized {
     fn now(&self) -> MonotonicTime;
     fn deletion_permit(&self) -> Option<DeletionPermit>;
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
+    fn ran_out_of_files(&self);
     /// Schedules the removal of the files in [`Directory::retired`].
     fn replicas_retired(&self);
     /// Reports the failed directory to the controller, and takes the directory's replicas offline on another thread.
@@ -56,6 +57,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// True while this directory's disk hangs and a `disk-probe` thread tests another disk, to find out whether only
     /// this disk is affected.
     pub is_compared: AtomicBool,
+    /// Whether the directory was taken offline because its disk hung.
+    pub has_hung: AtomicBool,
     /// The earliest time to open the directory again, if it is offline only because its disk hung or a read failed.
     pub reopen_at: Mutex<Option<MonotonicTime>>,
     /// The directory that has replaced this one after a pause. An offline `Directory` never goes online again.
@@ -102,6 +105,7 @@ impl<O: DirectoryOwner> Directory<O> {
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_stall_timeout),
             is_compared: AtomicBool::new(false),
+            has_hung: AtomicBool::new(false),
             reopen_at: Mutex::default(),
             successor: OnceLock::new(),
             generation: Generation::new(generation),
@@ -181,6 +185,11 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.free_bytes()
     }
 
+    /// The volume's size at the last disk space check, or 0.
+    pub fn total_bytes(&self) -> u64 {
+        self.space.total_bytes()
+    }
+
     /// Raises and stores the directory's [`Generation`]. The controller remembers the highest generation, so a lower
     /// one later shows that the directory was restored from an older copy. If the disk is full, the generation is
     /// unchanged until the next checkpoint.
@@ -248,6 +257,7 @@ impl<O: DirectoryOwner> Directory<O> {
     /// Logs that a file could not be opened because the process has too many open files. This is not a disk failure, so
     /// the directory stays online and the operation may be retried.
     pub fn out_of_files(&self, owner: &O, error: &dyn std::fmt::Display) {
+        owner.ran_out_of_files();
         if self.open_files_log.lock().admit(owner.now()).is_some() {
             tracing::error!(
                 directory = %self.path.display(),

@@ -41,6 +41,7 @@ pub(crate) struct DiskSpace {
     level: AtomicU8,
     /// Free bytes at the last disk space check; [`UNKNOWN`] before the first.
     free_bytes: AtomicU64,
+    total_bytes: AtomicU64,
 }
 
 impl DiskSpace {
@@ -51,6 +52,7 @@ impl DiskSpace {
             until_check: AtomicI64::new(0),
             level: AtomicU8::new(SpaceLevel::Sufficient as u8),
             free_bytes: AtomicU64::new(UNKNOWN),
+            total_bytes: AtomicU64::new(0),
         }
     }
 
@@ -73,6 +75,10 @@ impl DiskSpace {
     /// Free bytes at the last disk space check; `None` before the first.
     pub fn free_bytes(&self) -> Option<u64> {
         Some(self.free_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes != UNKNOWN)
+    }
+
+    pub fn total_bytes(&self) -> u64 {
+        self.total_bytes.load(Ordering::Relaxed)
     }
 
     /// Records that a write failed because the disk is full.
@@ -120,6 +126,7 @@ impl DiskSpace {
             if level == SpaceLevel::Sufficient { ((space.free - reserve) / 2).min(CHECK_EVERY_BYTES) } else { 0 };
         self.until_check.store(i64::try_from(until_check).unwrap_or(i64::MAX), Ordering::Relaxed);
         self.free_bytes.store(space.free, Ordering::Relaxed);
+        self.total_bytes.store(space.total, Ordering::Relaxed);
         self.set_level(level, directory);
         level
     }

@@ -36,6 +36,17 @@ pub(crate) enum FlushKind {
     Segments,
 }
 
+/// How long the running operations of a disk have waited, including any pause of this process.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct DiskWaits {
+    /// The longest wait of a write or a group commit.
+    pub acknowledged: Duration,
+    /// The longest wait of a checkpoint, a journal rotation or a check of the directory.
+    pub background: Duration,
+    /// The last result of `is_stalled`.
+    pub is_stalled: bool,
+}
+
 /// The running group commits of one kind.
 #[derive(Debug, Default)]
 struct RunningFlushes {
@@ -61,6 +72,10 @@ struct WatchState {
     is_unresponsive: bool,
     /// When the checkpoint write in progress began, if there is one.
     checkpoint_since: Option<MonotonicTime>,
+    /// When the running journal rotation last made progress, if there is one.
+    rotation_since: Option<MonotonicTime>,
+    /// When the running check of the directory's presence and space began. It finds a hung disk that is only read.
+    probe_since: Option<MonotonicTime>,
     /// The duration of the longest flush that could delay acks, since the last call of `take_longest_flush`.
     longest_flush: Option<Duration>,
 }
@@ -143,6 +158,25 @@ impl DiskWatch {
     /// Records that a checkpoint has begun, or with `None` that it has ended.
     pub fn set_checkpoint_since(&self, since: Option<MonotonicTime>) {
         self.state.lock().checkpoint_since = since;
+    }
+
+    /// Records that a journal rotation has made progress, or with `None` that it has ended.
+    pub fn set_rotation_since(&self, since: Option<MonotonicTime>) {
+        self.state.lock().rotation_since = since;
+    }
+
+    pub fn set_probe_since(&self, since: Option<MonotonicTime>) {
+        self.state.lock().probe_since = since;
+    }
+
+    pub fn waits(&self, now: MonotonicTime) -> DiskWaits {
+        let state = self.state.lock();
+        let longest = |began: &[Option<MonotonicTime>]| now.since(began.iter().flatten().copied().min().unwrap_or(now));
+        DiskWaits {
+            acknowledged: longest(&[state.waits_since(), self.writes.oldest()]),
+            background: longest(&[state.checkpoint_since, state.rotation_since, state.probe_since]),
+            is_stalled: state.was_stalled,
+        }
     }
 
     /// Whether the last call of `is_stalled` found an operation that had been waiting for `max_wait`. Unlike

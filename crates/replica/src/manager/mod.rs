@@ -1,5 +1,6 @@
 //! The public methods of [`ReplicaManager`], by topic. The state is in `Replicas` and its parts.
 
+mod conditions;
 pub(crate) mod data_waiter;
 mod directories;
 mod integrity;

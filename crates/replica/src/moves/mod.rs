@@ -20,6 +20,7 @@ use crate::disk::recorded_directory;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
 use crate::partition::core::{Core, Directories, Directory};
 use crate::partition::{CopyError, Partition};
+use crate::troubles::Trouble;
 
 /// The most log directory choices (AlterReplicaLogDirs) that are remembered for replicas not yet on this broker.
 const MAX_CHOSEN: usize = 100_000;
@@ -212,6 +213,8 @@ impl Moves {
                     to = %to.path.display(),
                     "the replica does not move to another log directory and stays in its own: {reason}"
                 );
+                let detail = format!("to {}: {reason}", to.path.display());
+                core.troubles.record(core.now(), Trouble::MoveFailed, Some(replica.at), detail);
                 if let CopyError::Target(LogError::Storage(storage)) = error
                     && !storage.is_transient()
                     && !storage.is_corruption()

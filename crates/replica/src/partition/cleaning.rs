@@ -10,6 +10,7 @@ use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::config::DEFAULT_FILE_DELETE_DELAY;
 use crate::metrics::CompactionBacklog;
+use crate::troubles::Trouble;
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
 /// crash in any step leaves either the original segments or their compacted replacement.
@@ -263,6 +264,12 @@ impl Partition {
             match fs.remove_file(&path) {
                 Err(error) if error.kind() != ErrorKind::NotFound => {
                     tracing::warn!(path = %path.display(), "cannot remove a deleted segment's file: {error}");
+                    self.core.troubles.record(
+                        self.core.now(),
+                        Trouble::RemovalFailed,
+                        Some(self.at),
+                        error.to_string(),
+                    );
                 }
                 _ => {}
             }

@@ -24,6 +24,7 @@ use crate::subscriptions::follower_streams::FollowerStreams;
 use crate::subscriptions::replica::{StreamOwner, TicksStreams};
 use crate::subscriptions::{fetch_stream, send_stream};
 use crate::throttle::Throttle;
+use crate::troubles::{Trouble, Troubles};
 use crate::{Clock, ReplicaConfig};
 
 pub(crate) type Directories = crate::disk::directories::Directories<Core>;
@@ -45,6 +46,7 @@ pub(crate) struct Core {
     pub credit: Arc<CreditBudget>,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
+    pub troubles: Troubles,
     pub findings: Findings,
     /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the same metrics
     /// as the corrupt local segments in `findings`.
@@ -77,6 +79,7 @@ impl Core {
             followers: FollowerStreams::new(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
+            troubles: Troubles::default(),
             findings: Findings::default(),
             object_findings: Findings::default(),
             activity: Activity::default(),
@@ -186,6 +189,9 @@ impl Core {
     }
 
     fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
+        if let Some((trouble, detail)) = incident.trouble() {
+            self.troubles.record(self.now(), trouble, at, detail.to_owned());
+        }
         if self.incidents.count(self.now(), at, incident, example) {
             self.housekeeping.wake();
         }
@@ -233,6 +239,10 @@ impl DirectoryOwner for Core {
 
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
         Core::incident(self, incident, example);
+    }
+
+    fn ran_out_of_files(&self) {
+        self.troubles.record(Core::now(self), Trouble::OutOfFiles, None, String::new());
     }
 
     fn replicas_retired(&self) {

@@ -10,6 +10,7 @@ use crate::contact::link::{IsrChange, IsrChangeFailure, IsrChangeResult};
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::core::Core;
+use crate::troubles::Trouble;
 
 /// The maximum number of ISR changes per AlterPartition request, so that they fit into one metadata log entry.
 const MAX_BATCH: usize = 1000;
@@ -78,7 +79,14 @@ pub(crate) async fn drive(core: Arc<Core>) {
             core.isr_queue.wake.notified().await;
             continue;
         };
+        let began = core.now();
         let response = core.link.alter_partition(batch.changes()).await;
+        match &response {
+            Ok(_) => core.troubles.clear(Trouble::IsrChangeFailed, None),
+            Err(why) => {
+                core.troubles.record_attempt(began..core.now(), Trouble::IsrChangeFailed, None, why.to_string())
+            }
+        }
         batch.on_response(response);
     }
 }

@@ -13,6 +13,7 @@ use raftsman_types::{BrokerId, MonotonicTime, Offset, TopicIdPartition};
 use super::leading::producers_for;
 use super::{LeaderRole, Partition, Role};
 use crate::subscriptions::replica::{FollowerRead, FollowerRecords, SendDelay, StreamedReplica};
+use crate::troubles::Trouble;
 
 /// How much may be sent to a follower now.
 struct SendLimit {
@@ -157,7 +158,10 @@ impl Partition {
             false => usize::MAX,
         };
         match own.min(of_follower) {
-            0 => Err(SendDelay::Throttled),
+            0 => {
+                self.core.troubles.record(now, Trouble::Throttled(read.key.broker), Some(self.at), String::new());
+                Err(SendDelay::Throttled)
+            }
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
         }
     }

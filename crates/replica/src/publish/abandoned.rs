@@ -5,6 +5,7 @@ use raftsman_tiering::{Bucket, BucketError, ObjectPrefix};
 use raftsman_types::TopicId;
 
 use crate::partition::core::Core;
+use crate::troubles::Trouble;
 
 /// The maximum number of key prefixes emptied in one call, so that progress is reported to the controller early.
 const MAX_PREFIXES_PER_CALL: usize = 100;
@@ -41,11 +42,13 @@ pub(crate) async fn empty_abandoned_prefixes(core: &Core) -> Vec<TopicId> {
             Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from object storage"),
             Err(error) => {
                 tracing::warn!(%topic_id, "a deleted topic stays in object storage until the next attempt: {error}");
-                break;
+                core.troubles.record(core.now(), Trouble::PurgeFailed, None, error.to_string());
+                return emptied;
             }
         }
         emptied.push(topic_id);
     }
+    core.troubles.clear(Trouble::PurgeFailed, None);
     emptied
 }
 

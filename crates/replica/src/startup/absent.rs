@@ -70,7 +70,7 @@ pub(crate) fn find_absent(replicas: &Replicas, image: &MetadataImage, at_start: 
             // With outdated metadata, even a replica that looks new is treated as lost. This broker may have had
             // the replica, and deleted it after a reassignment that the metadata does not show.
             if is_counted_on || state.last_known_leader == Some(me) {
-                replicas.core.incident(Incident::Lost, || name.to_string());
+                replicas.core.incident_in(at, Incident::Lost, || name.to_string());
                 missing.gone.insert(at);
             }
         } else if is_counted_on {
@@ -103,7 +103,8 @@ fn check_location(replicas: &Replicas, replica: &Partition, state: &PartitionIma
     if absent.may_be_in_failed_directory(&replicas.directories, me, at, state) {
         absent.mark_displaced(at);
     } else if is_outdated && (holders.contains(&me) || state.last_known_leader == Some(me)) {
-        replicas.core.incident(Incident::Lost, || format!("{}, of which only an older copy is left", replica.name()));
+        let example = || format!("{}, of which only an older copy is left", replica.name());
+        replicas.core.incident_in(at, Incident::Lost, example);
         missing.gone.insert(at);
     } else if holders.contains(&me) && holders.len() > 1 {
         missing.unconfirmed.insert(at);

@@ -47,6 +47,8 @@ fn a_failed_flush_takes_the_directory_offline_and_is_never_repeated() {
     await_condition("the failure is reported", || !cluster.controller.offline().is_empty());
     assert_eq!(cluster.controller.offline(), [DirectoryId(Uuid([1; 16]))]);
     assert!(cluster.manager(1).directory_ids().is_empty());
+    let line = format!("failed: {} of node 1", cluster.path(1).display());
+    assert_eq!(super::conditions::reported(cluster.manager(1)), line);
     let described = cluster.manager(1).describe_directories();
     assert_eq!((described.len(), described[0].is_offline, described[0].replicas.len()), (1, true, 0));
     assert_eq!(cluster.manager(1).delete_records(AT, 0), Err(DeleteRecordsError::Storage));

@@ -11,6 +11,7 @@ use raftsman_metadata::{ConfigResource, Durability};
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
+use super::conditions::reported;
 use crate::{Acks, AppendError, AppendOrigin, ReplicaConfig};
 
 fn cluster_with_memory_disk(broker: i32, configure: fn(&mut ReplicaConfig)) -> (Cluster, MemoryFs) {
@@ -38,6 +39,9 @@ fn a_leader_with_a_full_disk_rejects_only_writes() {
     assert!(written > 80, "only {written} records went in");
     let manager = cluster.manager(1);
     assert_eq!(manager.full_directories(), [cluster.path(1)]);
+    let left = manager.directory_states()[0].free_bytes.unwrap();
+    let line = format!("full: {} of node 1 ({left} bytes left, Produce is refused)", cluster.path(1).display());
+    assert_eq!(reported(manager), line);
     // The remaining space is reserved (`log.dirs.reserved.bytes`), so even the smallest client batches are rejected.
     for _ in 0..10 {
         assert!(matches!(cluster.produce(1, Acks::Leader, &["y"]), Err(AppendError::DiskFull { .. })));

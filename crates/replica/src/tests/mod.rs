@@ -4,6 +4,7 @@ mod checkpoints;
 mod cleaning;
 mod cluster;
 mod cold_reads;
+mod conditions;
 mod consumer_lag;
 mod deleted_topics;
 mod deleting;

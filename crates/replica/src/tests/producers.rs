@@ -134,6 +134,7 @@ fn only_possible_retries_wait_for_a_delayed_repair() {
     let earlier = now_ms();
     let broker = restarted_without_segment(&["00000000000000000008.snapshot"]);
     let later = now_ms() + 1;
+    assert!(super::conditions::reported(broker.replicas.manager()).starts_with("producers-wait: node 1 rejects"));
     assert_eq!(append_first_batch(&broker, FIRST_NEW_PRODUCER, earlier), Ok(9));
     broker.clock.0.fetch_add(RETRY_WINDOW_MS.unsigned_abs() - 60_000, Ordering::Relaxed);
     assert_eq!(append_first_batch(&broker, 9, later), Err(AppendError::NotLeaderOrFollower));

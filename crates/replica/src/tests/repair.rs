@@ -213,6 +213,8 @@ fn truncated_committed_records_stay_in_quarantine_across_a_restart() {
     cluster.controller.elect(2, &[2]);
     [2, 1].into_iter().for_each(|broker| cluster.boot(broker));
     await_in_sync(&cluster, 1);
+    let reported = super::conditions::reported(cluster.manager(1));
+    assert!(reported.starts_with("records-lost: node 1 dropped committed records of 1 partition (orders-0)"));
     cluster.stop(1);
     cluster.boot(1);
     let [entry] = &cluster.manager(1).repair_status().quarantine[..] else { panic!("one entry is expected") };

@@ -6,6 +6,9 @@ use raftsman_metadata::{ConfigResource, ThrottledSide};
 use raftsman_types::BrokerId;
 
 use super::cluster::{AT, Cluster, await_condition, batch};
+use super::conditions::reported;
+use crate::conditions::retries;
+use crate::troubles::Trouble;
 use crate::{Acks, AppendOrigin};
 
 const SIDES: [ThrottledSide; 2] = [ThrottledSide::Leader, ThrottledSide::Follower];
@@ -93,6 +96,52 @@ fn a_replica_removed_from_the_list_is_no_longer_throttled() {
         set(&cluster, &ConfigResource::topic("orders"), list_key(side), "0:2,1:1,1:3");
         await_condition("broker 3 is in sync", || is_in_sync(&cluster));
     }
+}
+
+/// What the leader reports once it has held back records from broker 3 for a while.
+fn held_back(cluster: &Cluster) -> String {
+    let core = cluster.manager(1).core();
+    let trouble = Trouble::Throttled(BrokerId(3));
+    let repeats = |streak: &crate::troubles::Streak| streak.last.since(streak.since) > Duration::from_millis(250);
+    let is_held = || core.troubles.current(core.now()).get(&trouble).is_some_and(|streaks| repeats(&streaks[0].1));
+    await_condition("the leader keeps holding back records", is_held);
+    let later = core.now() + Duration::from_secs(6);
+    let report = crate::troubles::Troubles::default();
+    [core.now(), later].into_iter().for_each(|now| report.record(now, trouble, Some(AT), String::new()));
+    let conditions = retries::describe(core, &cluster.controller.image(), later, &report);
+    Vec::from_iter(conditions.into_iter().map(|condition| condition.message)).concat()
+}
+
+#[test]
+fn a_throttle_that_keeps_a_replica_out_is_named_but_not_removed_during_a_reassignment() {
+    for side in SIDES {
+        let mut cluster = without_the_third();
+        throttle(&cluster, side, "*", 0);
+        cluster.boot(3);
+        let (rate, node) = (side.rate(), &replica(side)[2..]);
+        let finding = format!("{rate}=0 on node {node} keeps node 3 out of the ISR of 1 partition (orders-0).");
+        let command =
+            format!("raftsman kafka-configs --alter --entity-type brokers --entity-default --delete-config {rate}");
+        assert_eq!(held_back(&cluster), format!("{finding} To remove it: {command}"));
+        cluster.controller.change_partition(|partition| partition.removing_replicas = vec![BrokerId(2)]);
+        assert_eq!(held_back(&cluster), finding);
+        cluster.controller.change_partition(|partition| partition.adding_replicas = vec![BrokerId(3)]);
+        assert_eq!(held_back(&cluster), "");
+    }
+}
+
+#[test]
+fn only_a_throttle_for_single_brokers_or_replicas_is_forgotten() {
+    let cluster = Cluster::start(2, 1);
+    let is_reported = || reported(cluster.manager(1)).starts_with("throttle-forgotten: leader.replication");
+    throttle(&cluster, ThrottledSide::Leader, "0:1", 1000);
+    await_condition("the throttle is reported", is_reported);
+    cluster.controller.change_partition(|partition| partition.removing_replicas = vec![BrokerId(2)]);
+    await_condition("a reassignment needs it", || !is_reported());
+    cluster.controller.change_partition(|partition| partition.removing_replicas.clear());
+    await_condition("the reassignment has ended", is_reported);
+    throttle(&cluster, ThrottledSide::Leader, "*", 1000);
+    await_condition("the limit is deliberate", || !is_reported());
 }
 
 /// Asserts only a lower bound on the catch-up time, because an upper bound could fail on a slow machine.

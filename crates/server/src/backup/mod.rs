@@ -3,6 +3,7 @@
 
 mod schedule;
 mod snapshot;
+mod status;
 pub(crate) mod upload;
 
 pub use snapshot::Snapshot;

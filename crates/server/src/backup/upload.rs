@@ -6,12 +6,18 @@ use std::time::{Duration, Instant, SystemTime};
 use raftsman_broker::config::RemoteConfig;
 use raftsman_broker::deletion::DeletionGuard;
 use raftsman_broker::{BrokerHandle, metadata_is_current};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::BACKUP_FAILING;
 use raftsman_metadata::{BrokerRegistration, MetadataImage, features};
 use raftsman_tiering::{BucketError, SnapshotName};
 use raftsman_types::WallTime;
 
 use super::schedule::{self, SnapshotAges};
+use super::status::BackupStatus;
 use super::{Snapshot, snapshot};
+
+/// How often a broker without `backup.interval.ms` checks whether the bucket still has backups.
+const RELIST_INTERVAL: Duration = Duration::from_secs(60);
 
 struct Uploader<'a> {
     broker: &'a BrokerHandle,
@@ -33,6 +39,8 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
     let (started_at, ages) = (Instant::now(), SnapshotAges::default());
     let mut uploader =
         Uploader { broker, remote, interval_ms, started_at, listed_at: started_at, ages, generation: None, last: None };
+    let config = &broker.state().config;
+    let mut status = BackupStatus::new(config.conditions.clone(), config.node_id, interval_ms);
     let mut is_failing = false;
     loop {
         let began = now();
@@ -42,6 +50,7 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
         tokio::time::sleep(Duration::from_millis(pause)).await;
         let (image, health) = (broker.state().metadata.load(), broker.health());
         let rank = image.brokers.keys().filter(|id| image.is_active(**id)).position(|id| *id == health.node_id);
+        status.set_expected(rank.is_some());
         if rank != Some(0) {
             last_ms.store(0, Ordering::Relaxed);
         } else if last_ms.load(Ordering::Relaxed) == 0 {
@@ -62,6 +71,10 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
             ),
             (Ok(()), true) => tracing::info!("backups of the metadata succeed again"),
             _ => {}
+        }
+        match &outcome {
+            Ok(()) => status.restart(),
+            Err(error) => status.on_failure(error),
         }
         is_failing = outcome.is_err();
     }
@@ -145,13 +158,25 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
     let is_current = metadata_is_current(broker.state()).wait_for(|is_current| *is_current).await.is_ok();
     let Some(cluster_id) = broker.state().metadata.load().cluster_id.clone().filter(|_| is_current) else { return };
     match SnapshotName::list(&*remote.bucket, &cluster_id).await {
-        Ok(names) if names.is_empty() => {}
+        Ok(names) if names.is_empty() => return,
         Ok(_) => tracing::warn!(
             "the bucket has backups, but backup.interval.ms is not set on this broker. Expired objects are kept while a \
              backup may need them: set it on all brokers, or remove {cluster_id}/backups/ from the bucket to give \
              up all backups"
         ),
-        Err(error) => tracing::warn!("cannot check whether the bucket has backups: {error}"),
+        Err(error) => return tracing::warn!("cannot check whether the bucket has backups: {error}"),
+    }
+    let config = &broker.state().config;
+    let message =
+        format!("object storage has backups, but node {} takes none without backup.interval.ms", config.node_id);
+    let remedy =
+        format!("Set it on all brokers. To give up all backups, remove `{cluster_id}/backups/` from the bucket");
+    config.conditions.raise("interval", Condition::new(&BACKUP_FAILING, message).with_remedy(remedy));
+    loop {
+        tokio::time::sleep(RELIST_INTERVAL).await;
+        if SnapshotName::list(&*remote.bucket, &cluster_id).await.is_ok_and(|names| names.is_empty()) {
+            return config.conditions.clear(&BACKUP_FAILING, "interval");
+        }
     }
 }
 

@@ -266,6 +266,10 @@ impl LogStore {
         self.commit.flush_duration()
     }
 
+    pub fn snapshot_failure(&self) -> Option<String> {
+        self.snapshots.as_ref()?.failure()
+    }
+
     pub fn expected_flush_time(&self) -> Duration {
         self.commit.expected_flush_time()
     }

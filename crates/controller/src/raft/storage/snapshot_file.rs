@@ -130,11 +130,24 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
 /// openraft purges a follower's log as soon as a snapshot is received, while the snapshot is still being installed. A
 /// node killed in between would have neither the log nor the snapshot.
 #[derive(Debug, Clone)]
-pub(super) struct SnapshotProgress(Arc<watch::Sender<Result<Option<u64>, String>>>);
+pub(super) struct SnapshotProgress {
+    covered: Arc<watch::Sender<Result<Option<u64>, String>>>,
+    /// The error of the last attempt to write a snapshot, if it failed.
+    failure: Arc<parking_lot::Mutex<Option<String>>>,
+}
 
 impl SnapshotProgress {
     fn new(index: Option<u64>) -> SnapshotProgress {
-        SnapshotProgress(Arc::new(watch::Sender::new(Ok(index))))
+        SnapshotProgress { covered: Arc::new(watch::Sender::new(Ok(index))), failure: Arc::default() }
+    }
+
+    pub fn record_attempt(&self, outcome: io::Result<()>) -> io::Result<()> {
+        *self.failure.lock() = outcome.as_ref().err().map(ToString::to_string);
+        outcome
+    }
+
+    pub fn failure(&self) -> Option<String> {
+        self.failure.lock().clone()
     }
 
     /// Waits until a snapshot on disk covers the log entry with this index.
@@ -142,7 +155,7 @@ impl SnapshotProgress {
     /// # Errors
     /// The snapshot could not be installed.
     pub async fn wait_for(&self, index: u64) -> io::Result<()> {
-        let mut progress = self.0.subscribe();
+        let mut progress = self.covered.subscribe();
         let reached =
             progress.wait_for(|progress| progress.as_ref().map_or(true, |last| last.is_some_and(|last| last >= index)));
         // The channel cannot close, because `self` owns the sender.
@@ -151,7 +164,7 @@ impl SnapshotProgress {
     }
 
     fn advance(&self, index: Option<u64>) {
-        self.0.send_modify(|progress| {
+        self.covered.send_modify(|progress| {
             if let Ok(last) = progress {
                 *last = index.max(*last);
             }
@@ -191,7 +204,7 @@ impl SnapshotDirectory {
     /// be installed.
     pub fn give_up(&self, reason: &io::Error) {
         let why = format!("the received snapshot cannot be installed: {reason}");
-        self.progress.0.send_modify(|progress| *progress = Err(why));
+        self.progress.covered.send_modify(|progress| *progress = Err(why));
     }
 
     /// Reads the newest snapshot. If the file is missing or corrupt, it is restored from its backup copy.

@@ -140,7 +140,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 let bytes = bytes.clone();
                 off_thread(move || {
                     let (_, image) = snapshot_file::decode(&bytes)?;
-                    snapshots.write(&meta, &bytes)?;
+                    snapshots.progress().record_attempt(snapshots.write(&meta, &bytes))?;
                     Ok(AppliedState { image, last_applied: meta.last_log_id, membership: meta.last_membership })
                 })
             },
@@ -198,7 +198,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 fn write_snapshot(state: AppliedState, snapshots: &SnapshotDirectory) -> io::Result<Snapshot> {
     let meta = SnapshotMeta { last_log_id: state.last_applied, last_membership: state.membership };
     let bytes = snapshot_file::encode(&meta, &state.image);
-    snapshots.write(&meta, &bytes)?;
+    snapshots.progress().record_attempt(snapshots.write(&meta, &bytes))?;
     Ok(Snapshot { meta, snapshot: bytes.into() })
 }
 

@@ -19,6 +19,7 @@ use super::{Remote, RemoteState, blocking};
 use crate::incidents::Incident;
 use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
+use crate::troubles::Trouble;
 use crate::{FetchError, FetchRead, Isolation};
 
 /// The target size of an uploaded object. An object can exceed it by up to one log read (`READ_BYTES`).
@@ -50,7 +51,7 @@ impl Partition {
             return;
         }
         let Some(remote) = &self.core.remote else {
-            if state.log.config().is_tiered || state.remote.is_restoring {
+            if state.needs_bucket() {
                 self.incident(Incident::NoBucket);
             }
             return;
@@ -67,19 +68,24 @@ impl Partition {
         let mut slot = self.copier.copier.lock().await;
         self.copier.is_queued.store(false, Ordering::Release);
         let Some((copier, leader)) = self.current_copier(&mut slot, remote) else { return *slot = None };
-        loop {
+        let (core, at) = (&self.core, Some(self.at));
+        core.troubles.record(core.now(), Trouble::Copying, at, String::new());
+        let outcome = loop {
             let outcome = copier.round(&leader).await;
             leader.update(|state| state.has_searched = copier.has_searched());
             self.report_copier_findings(copier, outcome.as_ref().err());
-            match outcome {
-                Ok(Progress::More) => {}
-                Ok(Progress::Done) | Err(CopyError::Superseded) => return,
-                Err(error) => {
-                    self.core.metrics.failed_copies.add(1);
-                    return self
-                        .core
-                        .incident_in(self.at, Incident::CopyFailed, || format!("{} ({error})", self.name()));
-                }
+            if outcome != Ok(Progress::More) {
+                break outcome;
+            }
+        };
+        core.troubles.clear(Trouble::Copying, at);
+        match outcome {
+            Ok(_) => core.troubles.clear(Trouble::CopyFailed, at),
+            Err(CopyError::Superseded) => {}
+            Err(error) => {
+                core.metrics.failed_copies.add(1);
+                core.troubles.record(core.now(), Trouble::CopyFailed, at, error.to_string());
+                core.incident_in(self.at, Incident::CopyFailed, || format!("{} ({error})", self.name()));
             }
         }
     }

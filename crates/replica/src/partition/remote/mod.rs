@@ -238,6 +238,16 @@ impl ReplicaState {
         !self.remote.has_searched && self.tiered().is_some_and(is_in_gap)
     }
 
+    /// Whether this replica is a leader that cannot do its work without object storage.
+    pub(super) fn needs_bucket(&self) -> bool {
+        self.copying_epoch().is_some() && (self.log.config().is_tiered || self.remote.is_restoring)
+    }
+
+    /// Whether some of the records that clients may read are only in object storage.
+    pub(super) fn has_remote_records(&self) -> bool {
+        self.remote.is_restoring || self.start() < self.log.log_start_offset()
+    }
+
     /// The offset up to which retention may delete segments.
     pub(super) fn deletable_upto(&self) -> Offset {
         match self.log.config().is_tiered {

@@ -17,6 +17,7 @@ use super::{Remote, blocking};
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::listing::MAX_TIMESTAMP;
+use crate::troubles::Trouble;
 use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
 /// The delay before a failed download is reported, so that clients do not retry in a tight loop.
@@ -161,10 +162,23 @@ impl Partition {
 
     /// Loads an object into the cache.
     pub(super) async fn load(self: Arc<Self>, remote: Arc<Remote>, address: Address) {
+        let began = self.core.now();
         let loaded = match self.prefix() {
             Some(prefix) => address.load(&remote.reading, &prefix).await,
             None => Err(BucketError::Failed("the cluster's id is not known yet".to_owned())),
         };
+        let troubles = &self.core.troubles;
+        match &loaded {
+            Ok(_) => troubles.clear(Trouble::RemoteReadFailed, Some(self.at)),
+            // A corrupt object is reported with its repair.
+            Err(error) if error.is_corruption() => {}
+            Err(error) => troubles.record_attempt(
+                began..self.core.now(),
+                Trouble::RemoteReadFailed,
+                Some(self.at),
+                error.to_string(),
+            ),
+        }
         let object = loaded.map_err(|error| {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
             self.on_load_error(&address, &error)

@@ -52,6 +52,20 @@ fn a_backup_has_the_stable_records_and_is_not_served() {
 }
 
 #[test]
+fn failing_uploads_are_reported_until_one_succeeds() {
+    for (settings, kind) in [(&TIERED[1..2], "backup-failing"), (&TIERED[..], "tiering-failing")] {
+        let tiering = Tiering::with(1, settings, Arc::default(), with_backups);
+        tiering.fail(Some(""));
+        tiering.write(&[1]);
+        let reported = || crate::tests::conditions::reported(tiering.manager(1));
+        let is_failing = |line: String| line.starts_with(kind) && line.ends_with("(orders-0): the test says so");
+        await_condition("the failure is reported", || is_failing(reported()));
+        tiering.fail(None);
+        await_condition("the condition clears", || reported().is_empty());
+    }
+}
+
+#[test]
 fn the_only_replica_is_repaired_from_its_backup() {
     let tiering = Tiering::with(1, &[("retention.ms", "-1")], Arc::default(), with_backups);
     for (sequence, value) in [(0, 1111), (1, 2222), (2, 3333)] {
