@@ -114,3 +114,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: a, instance: kafka-0}
             exp_annotations: {summary: "Retention or DeleteRecords removed unfinished jobs on kafka-0: the broker's log names the group", runbook: raftsman docs RaftsmanJobsDeleted}
+
+  - name: jobs die, and elsewhere dead letters are old, redriven, or recounted after a restart
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_share_dead_letters{namespace="a", instance="kafka-0", group="emails", topic="dlq.emails", partition="0"}', values: 0x4 1x20}
+      - {series: 'raftsman_share_dead_letters{namespace="b", instance="kafka-0", group="emails", topic="dlq.emails", partition="0"}', values: 9x25}
+      - {series: 'raftsman_share_dead_letters{namespace="c", instance="kafka-0", group="emails", topic="dlq.emails", partition="0"}', values: 9x4 0x20}
+      - {series: 'raftsman_share_dead_letters{namespace="d", instance="kafka-0", group="emails", topic="dlq.emails", partition="0"}', values: 0x4 9 0x19}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RaftsmanJobsDying, exp_alerts: []}
+      - eval_time: 7m
+        alertname: RaftsmanJobsDying
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, group: emails, topic: dlq.emails}
+            exp_annotations: {summary: "Jobs of queue emails have become dead letters in dlq.emails: check the workers' logs", runbook: raftsman docs RaftsmanJobsDying}
+      - {eval_time: 25m, alertname: RaftsmanJobsDying, exp_alerts: []}
