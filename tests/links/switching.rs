@@ -42,6 +42,7 @@ fn topics_settings_and_offsets_follow_until_their_promotion() {
     assert_has(&new.run("link pause east"), &["nothing to change"]);
     old.write("orders", "d");
     new.wait_for_output("link list", "east paused 2 unknown");
+    new.wait_for_output("health", "Warning: link east is paused");
     assert_eq!(new.read("orders"), "1:b 2:c");
     new.run("link resume east");
     new.promote("--topic orders");

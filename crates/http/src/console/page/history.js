@@ -9,7 +9,7 @@ import { ask } from './server.js';
 
 /**
  * @typedef {(number | null)[]} Values
- * @typedef {{ times: number[], produced: Values, consumed?: Values, groups: { name: string, lag: Values }[], groupCount?: number }} History
+ * @typedef {{ times: number[], produced: Values, consumed?: Values, dead?: Values, groups: { name: string, lag: Values }[], groupCount?: number }} History
  */
 
 const WORDS = { unit: 'records', produced: 'Produced', consumed: 'Committed', lag: 'Lag', title: 'Consumer lag' };
@@ -29,13 +29,14 @@ export function followHistory(page, scope, words = WORDS) {
   const point = (/** @type {number | null} */ share) => { pointer = share; page.redraw(); };
   page.every(2000, async () => { history = await ask('history', scope, { signal: page.signal }); });
   return () => {
-    const { times, produced, consumed, groups, groupCount = 0 } = history;
+    const { times, produced, consumed, dead, groups, groupCount = 0 } = history;
     const chosen = Object.hasOwn(RANGES, page.parameters.minutes) ? page.parameters.minutes : '60';
     const to = times.at(-1) ?? now();
     // The history of a node that has just started fills the width.
     const from = Math.min(to - MINUTE, Math.max(times[0] ?? to, to - Number(chosen) * MINUTE));
     const axis = { times, from, to, pointer, point };
-    const rates = [{ name: words.produced, values: produced }, ...consumed ? [{ name: words.consumed, values: consumed }] : []];
+    const rates = [{ name: words.produced, values: produced }, ...consumed ? [{ name: dead ? 'Finished' : words.consumed, values: consumed }] : []];
+    if (dead) rates.push({ name: 'Dead', values: dead });
     const lags = groups.map(({ name, lag }) => consumed ? { name: words.lag, values: lag } : { name, values: lag, href: link('groups', name) });
     const selection = groupCount > groups.length ? `, the highest ${groups.length} of ${number(groupCount)} groups` : '';
     const ranges = Object.entries(RANGES).map(([minutes, label]) =>

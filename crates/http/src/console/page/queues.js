@@ -16,7 +16,7 @@ import { ask } from './server.js';
  * @typedef {Queue & { workers: Record<string, string>[], settings: Record<string, string>[], problems: string[], stalled_since: number | null }} Details
  */
 
-const WORDS = { unit: 'jobs', produced: 'Added', consumed: 'Finished', lag: 'Unfinished', title: 'Backlog' };
+const WORDS = { unit: 'jobs', produced: 'Added', consumed: 'Finished or failed', lag: 'Unfinished', title: 'Backlog' };
 
 /** @param {number | null} value */
 const count = value => value === null ? 'unknown' : number(value);

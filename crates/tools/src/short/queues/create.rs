@@ -15,6 +15,7 @@ use crate::failure::Failure;
 use crate::kafka::key_value;
 use crate::output::complain;
 use crate::short::position::duration_ms;
+use crate::short::topics::warn_of_single_replica;
 use crate::short::{LogRanges, find_partitions};
 
 const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
@@ -151,6 +152,9 @@ pub async fn create(client: &Client, arguments: &Create, format: Format) -> Resu
     format.done("Created", "queue", name);
     complain!("Workers are share consumers of the topic {name} with group.id={name}; see `raftsman queues --help`.");
     advise_on_timeout(arguments.job_timeout);
+    if arguments.replication_factor.is_none() {
+        warn_of_single_replica(client, "queue", name).await;
+    }
     Ok(())
 }
 
