@@ -107,6 +107,11 @@ kinds! {
         line: Each("Internal topic missing"),
         remedy: "Start more brokers, or lower the named replication factor on all brokers and restart them",
         page: "coordinators#internal-topics",
+        causes: &[&TOO_FEW_BROKERS],
+    }
+    TOO_FEW_BROKERS = Warning "too-few-brokers" "The first consumer group will fail" {
+        remedy: "Start more brokers, or lower `offsets.topic.replication.factor` on all brokers and restart them",
+        page: "coordinators#internal-topics",
     }
     COORDINATOR_FAILING = Problem "coordinator-failing" "A coordinator cannot load its state or end transactions" {
         line: Each("Coordinator failing"),

@@ -2,13 +2,14 @@
 
 use std::net::TcpListener;
 use std::sync::Arc;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use axum::body::{Body, to_bytes};
 use axum::http::header::{AUTHORIZATION, COOKIE, HeaderName, ORIGIN, RETRY_AFTER, SET_COOKIE};
 use raftsman_config::BearerToken;
 use raftsman_metadata::{Acl, Authorizer, AuthorizerSettings, MetadataImage};
 use raftsman_net::listener::IsEncrypted;
+use raftsman_net::{KeySource, KeysAtStartup, Provider, ProviderTimeouts, SaslServer, SaslSettings};
 use raftsman_types::{ScramCredential, ScramMechanism};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -269,5 +270,19 @@ async fn metrics_need_the_token_or_a_user_with_the_right() {
             assert!(code == 200 && text.starts_with("ready\n"), "{path}: {code} {text}");
         }
         assert_eq!(send(&router, user, "/api/records", "", None).await.status(), 404);
+    }
+}
+
+#[tokio::test]
+async fn a_node_without_signing_keys_stops_a_rollout_but_serves() {
+    let (directory, timeout) = (TempDir::new().unwrap(), Duration::from_secs(60));
+    let timeouts =
+        ProviderTimeouts { connect_timeout: timeout, read_timeout: timeout, backoff: timeout, max_backoff: timeout };
+    let provider = Provider::new(&format!("file:{}/missing", directory.path().display()), |_| None, timeouts).unwrap();
+    let token_keys = Some(KeySource { provider, refresh: timeout, at_startup: KeysAtStartup::InBackground });
+    let server = SaslServer::start(SaslSettings { token_keys, ..SaslSettings::plain(&[]) }).unwrap();
+    let router = health(NodeHandles { sasl: vec![Arc::new(server)], ..node(Authorizer::NONE, None) });
+    for (path, status) in [("/health", 200), ("/serving", 200), ("/ready", 503), ("/in-sync", 503)] {
+        assert_eq!(send(&router, ANONYMOUS, path, "", None).await.status(), status, "{path}");
     }
 }

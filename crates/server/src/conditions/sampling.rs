@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use raftsman_broker::BrokerHandle;
-use raftsman_conditions::table::{NETWORK_MEMORY, NOT_VOTING, PANIC, TASK_FAILING};
+use raftsman_conditions::table::{NETWORK_MEMORY, NOT_VOTING, PANIC, TASK_FAILING, TOO_FEW_BROKERS};
 use raftsman_conditions::{Condition, Kind, NodeConditions};
 use raftsman_controller::ControllerMetrics;
 use raftsman_http::HttpThread;
+use raftsman_metadata::MetadataImage;
 use raftsman_net::panics;
 use raftsman_net::tick::sleep_until_tick;
 use raftsman_settings::node;
@@ -36,6 +37,7 @@ impl Sampler<'_> {
         loop {
             sleep_until_tick(INTERVAL).await;
             self.sample_memory();
+            self.sample_broker_count();
             self.sample_controller();
             for (service, thread) in [Service::Console, Service::Registry, Service::Proxy].into_iter().zip(self.http) {
                 if thread.as_ref().is_some_and(HttpThread::has_stopped) {
@@ -63,6 +65,14 @@ impl Sampler<'_> {
         }
     }
 
+    /// The grace period lets the brokers of a new cluster register.
+    fn sample_broker_count(&self) {
+        let Some(broker) = self.broker.map(BrokerHandle::state) else { return };
+        let wanted = broker.config.groups.offsets_topic_replication_factor;
+        let message = too_few_brokers(&broker.metadata.load(), self.node, wanted);
+        self.report(&TOO_FEW_BROKERS, "", GRACE, message);
+    }
+
     fn sample_controller(&self) {
         let Some(controller) = self.controller else { return };
         let node = self.node;
@@ -81,4 +91,13 @@ impl Sampler<'_> {
             None => self.conditions.clear(kind, subject),
         }
     }
+}
+
+fn too_few_brokers(image: &MetadataImage, node: i32, replication_factor: i16) -> Option<String> {
+    let brokers = image.brokers.len();
+    let is_short = (1..usize::try_from(replication_factor).ok()?).contains(&brokers);
+    (is_short && image.topic_by_name("__consumer_offsets").is_none()).then(|| {
+        let key = node::OFFSETS_TOPIC_REPLICATION_FACTOR;
+        format!("broker {node} has {key}={replication_factor}, but the number of brokers is {brokers}")
+    })
 }
