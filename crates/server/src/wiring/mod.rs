@@ -48,6 +48,7 @@ pub(crate) fn broker_config(
 ) -> Result<BrokerConfig, ConfigError> {
     let settings = &config.settings;
     let network = network(settings, Machine::detect())?;
+    let selector = settings.get(node::REPLICA_SELECTOR_CLASS).unwrap_or_default();
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
@@ -79,9 +80,7 @@ pub(crate) fn broker_config(
         min_insync_replicas: settings.number(node::MIN_INSYNC_REPLICAS)?,
         message_max_bytes: settings.number(node::MESSAGE_MAX_BYTES)?,
         fetch_max_bytes: settings.number(node::FETCH_MAX_BYTES)?,
-        reads_from_nearest: settings
-            .get(node::REPLICA_SELECTOR_CLASS)
-            .is_some_and(|class| class.trim().ends_with(RACK_AWARE_SELECTOR)),
+        reads_from_nearest: selector.trim().ends_with(RACK_AWARE_SELECTOR),
         max_fetch_sessions: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         fetchers: replica_fetchers(settings, Machine::detect())?,
