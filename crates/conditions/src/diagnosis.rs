@@ -45,7 +45,8 @@ pub fn diagnose(conditions: &[Condition]) -> Vec<Finding> {
 }
 
 fn explains(cause: &Condition, effect: &Condition) -> bool {
-    let is_elsewhere = cause.node.zip(effect.node).is_some_and(|(one, other)| one != other);
+    let is_elsewhere =
+        !cause.kind.affects_peers && cause.node.zip(effect.node).is_some_and(|(one, other)| one != other);
     // A check that fails must have a remedy.
     let is_weaker = effect.kind.severity.fails() && !cause.kind.severity.fails();
     !is_elsewhere && !is_weaker && cause.kind.explains(effect.kind)
@@ -150,6 +151,11 @@ mod tests {
     fn a_cause_explains_nothing_on_another_node() {
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&BROKER_DOWN, 3), (&DISK_HUNG, 2)]), "DISK-HUNG FENCED");
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&VOTER_MISSING, 3)]), "FENCED VOTER-MISSING");
+    }
+
+    #[test]
+    fn an_expired_certificate_explains_why_another_broker_does_not_return() {
+        assert_eq!(diagnosed(&[(&BROKER_DOWN, 3), (&CERTIFICATE_EXPIRED, 1)]), "CERTIFICATE-EXPIRED fenced");
     }
 
     #[test]

@@ -66,6 +66,8 @@ pub struct Kind {
     pub page: &'static str,
     /// The kinds that this one can cause directly.
     pub causes: &'static [&'static Kind],
+    /// Whether it has these consequences on other nodes too.
+    pub affects_peers: bool,
     /// The member `kind` of the JSON, for a row that shares it with others. Otherwise empty.
     pub category: &'static str,
     /// The alerts that are specific to this kind.

@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn events_end_automatically_and_make_room_for_later_ones() {
+    async fn events_end_automatically_and_then_do_not_displace_later_ones() {
         let conditions = NodeConditions::default();
         for subject in 0..MAX_SUBJECTS + 5 {
             conditions.raise_for(SECOND, &subject.to_string(), Condition::new(&BACKUP_FAILING, "old"));

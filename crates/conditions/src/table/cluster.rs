@@ -1,6 +1,9 @@
 //! What the outside view of `raftsman health` shows: reachability, the quorum and the ISRs.
 
-use super::{CHECK_FAILED, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, LINKS_UNKNOWN, NOT_CHECKED};
+use super::{
+    CHECK_FAILED, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED,
+    LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING,
+};
 use crate::Line::{Advice, Each, Joined, Labelled, Summary};
 
 kinds! {
@@ -37,7 +40,10 @@ kinds! {
         line: Summary("Controller: none"),
         remedy: "Start the controllers with their original disks",
         page: "recovery#the-quorum-is-lost",
-        causes: &[&BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN],
+        causes: &[
+            &BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN, &ISR_UNCONFIRMED,
+            &INTERNAL_TOPIC_MISSING,
+        ],
     }
     BROKER_DOWN = Problem "fenced" "A broker is down" {
         line: Summary("State: fenced"),
@@ -85,7 +91,7 @@ kinds! {
         line: Joined("Without leader"),
         remedy: "Start the replicas' brokers with their original disks. An unclean election can lose records",
         page: "troubleshooting#a-partition-is-offline",
-        causes: &[&UNDER_REPLICATED],
+        causes: &[&UNDER_REPLICATED, &COORDINATOR_FAILING, &REGISTRY_FAILING],
         alerts: &["RaftsmanPartitionsOffline"],
     }
     UNSERVED = Critical "unserved" "Some leaders are not serving" {
@@ -97,7 +103,7 @@ kinds! {
         line: Joined("Below min.insync.replicas"),
         remedy: "Bring the missing replicas back",
         page: "troubleshooting#partitions-are-under-replicated",
-        causes: &[&UNDER_REPLICATED],
+        causes: &[&UNDER_REPLICATED, &COORDINATOR_FAILING, &REGISTRY_FAILING],
         alerts: &["RaftsmanTooFewInSync"],
     }
     UNDER_REPLICATED = Problem "under-replicated" "Partitions are under-replicated" {

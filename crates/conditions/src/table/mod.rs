@@ -44,6 +44,7 @@ const DEFAULTS: Kind = Kind {
     remedy: "",
     page: "",
     causes: &[],
+    affects_peers: false,
     category: "",
     alerts: &[],
 };

@@ -12,6 +12,7 @@ kinds! {
                  Restart no node until then",
         page: "security/tls#rotate-a-certificate",
         causes: &[&QUORUM_LOST, &BROKER_DOWN, &UNREACHABLE, &BROKEN_LINK, &UNRESPONSIVE],
+        affects_peers: true,
     }
     CERTIFICATE_EXPIRING = Warning "certificate-expiring" "A certificate needs renewal" {
         remedy: "Replace the certificate's file, which the node reloads automatically",
