@@ -141,6 +141,11 @@ impl ShareStateService {
         all
     }
 
+    /// Waits for the states that are being loaded, but not longer than `max_wait`.
+    pub(crate) async fn wait_until_loaded(&self, max_wait: Duration) {
+        let _ = tokio::time::timeout(max_wait, self.runtime.wait_for_all_shards()).await;
+    }
+
     pub(crate) fn is_loading(&self) -> bool {
         self.runtime.drivers().iter().any(|driver| driver.is_loading())
     }

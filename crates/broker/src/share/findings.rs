@@ -13,7 +13,8 @@ use raftsman_conditions::Condition;
 use raftsman_conditions::table::{NO_WORKERS, QUEUE_BLOCKED, SHARE_SESSIONS_EXHAUSTED, WAITING_LIMIT};
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_coordinator::share_state::{Key, Stored};
-use raftsman_metadata::{MetadataImage, StaticSettings};
+use raftsman_metadata::{MetadataImage, Settings, StaticSettings};
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_settings::{TimestampType, group, topic};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition, span};
@@ -25,7 +26,6 @@ use super::{Driver, ShareService};
 
 /// How long a check waits for the share coordinator to load. It is below the request timeout of `raftsman health`.
 const MAX_LOAD_WAIT: Duration = Duration::from_secs(1);
-const LOAD_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How long due jobs may lack a worker. Workers restart, or find a new leader, within this time.
 const MAX_UNATTENDED: Duration = Duration::from_secs(30);
 /// How long a rejected share session is reported. A rejected worker retries sooner.
@@ -66,19 +66,22 @@ impl ShareService {
     /// Without dead-letter topics, the states do not matter.
     fn wait_for_stored_states(&self) -> Option<Condition> {
         let name = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
-        let has_topics = |image: &MetadataImage| {
-            image.configs.values().any(|own| name.set_in(&**own).is_some_and(|name| !name.is_empty()))
-        };
-        let started = Instant::now();
-        while self.0.shared.states.is_loading() && has_topics(&self.0.shared.image()) {
-            if started.elapsed() >= MAX_LOAD_WAIT {
-                let message =
-                    "a share coordinator is still loading, so its queues wait and their dead letters are unknown";
-                return Some(Condition::new(&QUEUE_BLOCKED, message).with_remedy("Wait, and repeat the check"));
-            }
-            std::thread::sleep(LOAD_POLL_INTERVAL);
+        let shared = &self.0.shared;
+        let has_topic = |own: &Arc<Settings>| name.set_in(&**own).is_some_and(|name| !name.is_empty());
+        if !shared.states.is_loading() || !shared.image().configs.values().any(has_topic) {
+            return None;
         }
-        None
+        // Unlike `block_on`, a channel does not panic if the runtime shuts down meanwhile.
+        let (waiting, has_waited) = std::sync::mpsc::channel::<()>();
+        let states = shared.states.clone();
+        shared.tokio.spawn(boxed(async move {
+            states.wait_until_loaded(MAX_LOAD_WAIT).await;
+            drop(waiting);
+        }));
+        let _ended = has_waited.recv_timeout(MAX_LOAD_WAIT);
+        let message = "a share coordinator is still loading, so its queues wait and their dead letters are unknown";
+        let loading = || Condition::new(&QUEUE_BLOCKED, message).with_remedy("Wait, and repeat the check");
+        shared.states.is_loading().then(loading)
     }
 
     /// The queues whose due jobs no worker fetches from this broker.
