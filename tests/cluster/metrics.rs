@@ -27,7 +27,8 @@ const AGE: Duration = Duration::from_secs(3_600);
 const ACTIVE_CONTROLLERS: &str = "kafka_controller_kafkacontroller_activecontrollercount ";
 const UNDER_REPLICATED: &str = "kafka_server_replicamanager_underreplicatedpartitions ";
 /// Labels that Prometheus or the recording rules add.
-const ADDED: [&str; 6] = ["job", "cluster", "namespace", "raftsman_cluster", "raftsman_cluster_id", "instance"];
+const ADDED: [&str; 7] =
+    ["job", "cluster", "namespace", "raftsman_cluster", "raftsman_cluster_id", "instance", "alertname"];
 /// Aggregations that keep clusters apart: by scrape labels, by cluster ID, or within one target.
 const GROUPINGS: [&str; 3] = [
     " by (job, cluster, namespace, raftsman_cluster",
@@ -139,6 +140,8 @@ fn pages_of_a_used_cluster() -> Vec<String> {
     destination.run(
         "kafka-configs --alter --group ready --add-config share.auto.offset.reset=earliest,share.retry.backoff.ms=1",
     );
+    destination.run("topics create dlq.ready -c errors.deadletterqueue.group.enable=true");
+    destination.run("kafka-configs --alter --group ready --add-config errors.deadletterqueue.topic.name=dlq.ready");
     let worker = [
         "kafka-console-share-consumer",
         "--topic",
@@ -275,6 +278,8 @@ fn series_of(pages: &[String]) -> Series {
     series.extend(recorded.map(|name| (name.to_owned(), BTreeSet::new())));
     // Only nodes with TLS report this metric. `security/console.rs` checks its name and label.
     series.insert("raftsman_certificate_expiry_time_seconds".to_owned(), BTreeSet::from(["listener".to_owned()]));
+    // A healthy node does not report this metric. The tests of `http` check its name and labels.
+    series.insert("raftsman_condition".to_owned(), ["condition", "severity"].map(str::to_owned).into());
     for line in pages.iter().flat_map(|page| page.lines()).filter(|line| !line.starts_with('#')) {
         let Some((sample, _)) = line.rsplit_once(' ') else { continue };
         let (name, labels) = sample.split_once('{').unwrap_or((sample, ""));
