@@ -8,6 +8,7 @@ mod disk_faults;
 mod docker;
 mod ecosystem;
 mod harness;
+mod health;
 mod kubernetes;
 mod late_requests;
 mod links;

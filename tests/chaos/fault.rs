@@ -108,6 +108,8 @@ pub enum Fault {
     Disk(Disk, Target),
     /// Partitions move between four brokers, one of which is killed meanwhile.
     Move,
+    /// Two random nodes are killed, frozen or lose their disks, for so long that `health` must notice.
+    LongOutage,
 }
 
 const HOUR: i64 = 3_600;
@@ -159,6 +161,7 @@ pub const FAULTS: &[(&str, Fault)] = &[
     ("stalled-store", Fault::Disk(Disk::StalledStore, Target::Controller)),
     ("failing-store", Fault::Disk(Disk::FailingStore, Target::Controller)),
     ("move-partitions", Fault::Move),
+    ("long-outage", Fault::LongOutage),
 ];
 
 impl Fault {
@@ -189,7 +192,7 @@ impl Fault {
             nodes: if self == Fault::Move { 4 } else { 3 },
             open_files: (self == Fault::OpenFiles).then_some(256),
             has_clocks: matches!(self, Fault::Clock(..)),
-            has_faulty_disks: matches!(self, Fault::Disk(..)),
+            has_faulty_disks: matches!(self, Fault::Disk(..) | Fault::LongOutage),
             program: if let Fault::Upgrade(release) | Fault::Rollback(release) = self {
                 Some(released(release))
             } else {
@@ -202,7 +205,7 @@ impl Fault {
     /// How often the fault occurs in one run.
     pub fn strikes(self) -> usize {
         // A cluster can be upgraded only once.
-        if self.is_upgrade() { 1 } else { 2 }
+        if self.is_upgrade() || self == Fault::LongOutage { 1 } else { 2 }
     }
 
     /// Installs or builds what the fault needs.

@@ -8,6 +8,7 @@
 mod aims;
 pub mod campaign;
 mod fault;
+mod health;
 mod kills;
 mod nemesis;
 mod operator;
@@ -16,3 +17,5 @@ mod selection;
 mod table;
 mod timings;
 mod workload;
+
+pub use workload::Waits;

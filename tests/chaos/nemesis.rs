@@ -3,6 +3,7 @@
 mod cuts;
 mod disk;
 mod moving;
+mod outage;
 mod upgrade;
 
 use std::net::TcpStream;
@@ -70,6 +71,7 @@ impl Nemesis<'_> {
             Fault::Rollback(_) => self.upgrade_and_roll_back(waits),
             Fault::Disk(fault, target) => self.disk_fault(fault, target),
             Fault::Move => self.move_partitions(),
+            Fault::LongOutage => self.long_outage(),
         }
     }
 

@@ -9,8 +9,11 @@ use rand::rngs::StdRng;
 use tokio::runtime::Runtime;
 
 use crate::chaos::fault::{Fault, LAYOUTS, Layout};
+use crate::chaos::health::{HealthWatch, wait_until_findings_clear};
 use crate::chaos::nemesis::Nemesis;
 use crate::chaos::workload::{TOPIC, Workload, WorkloadResult, catalog, short_timeout};
+use crate::health::check::Check;
+use crate::health::oracle::DETECTION_LIMIT;
 
 /// A run fails if a client makes no progress for this long after the end of a fault.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -138,17 +141,32 @@ impl Run {
         if !(self.fault.is_upgrade() && workload.needs_transactions()) {
             workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
         }
+        let operator = nemesis.cluster.access();
+        let check = || Check::run(&operator, &[]);
+        let watch = HealthWatch { waits: workload.waits(), limit: DETECTION_LIMIT, check: &check };
         let mut waits = Vec::new();
         for _ in 0..self.strikes {
             nemesis.wait_for_full_isr()?;
             let struck = Instant::now();
             let roles = nemesis.roles();
             workload.start_hazards();
-            story.push(format!("{} ({roles})", nemesis.strike(self.fault, workload.waits())?));
-            workload.waits().wait_for_every_lane(WAIT_TIMEOUT)?;
+            let (what, failed_checks) = match self.fault.is_upgrade() {
+                // Clients may wait for a feature of the new release, while the cluster is healthy.
+                true => (nemesis.strike(self.fault, workload.waits())?, 0),
+                false => watch.during(|| nemesis.strike(self.fault, workload.waits()))?,
+            };
+            story.push(format!("{what} ({roles})"));
+            if self.fault == Fault::LongOutage && failed_checks == 0 {
+                return Err("no client was failing for long enough to check `health`".to_owned());
+            }
+            watch.during(|| workload.waits().wait_for_every_lane(WAIT_TIMEOUT))?;
             waits.push(workload.waits().longest_since(struck));
             story.push(format!("waits by lane {:?}", workload.waits().by_lane_since(struck)));
             nemesis.wait_for_full_isr()?;
+        }
+        // The nodes may still run an old release, whose upgrade is not finalized.
+        if !self.fault.is_upgrade() {
+            wait_until_findings_clear(&operator)?;
         }
         Ok(waits)
     }

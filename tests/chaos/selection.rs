@@ -111,6 +111,12 @@ fn a_killed_coordinator_while_members_die_and_pause() {
 }
 
 #[test]
+#[ignore = "long: each outage lasts for 45 s"]
+fn health_fails_during_long_outages_under_a_group() {
+    (1..=4).for_each(|seed| one("long-outage", "group", seed));
+}
+
+#[test]
 #[ignore = "long: compiles a release from the history"]
 fn an_upgrade_from_the_released_version_under_a_group() {
     one("upgrade", "group", 1);

@@ -9,4 +9,4 @@ mod kafkas_files;
 mod matrix;
 pub mod secrets;
 mod starting;
-mod token_issuer;
+pub mod token_issuer;

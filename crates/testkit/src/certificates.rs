@@ -35,6 +35,12 @@ impl Certificates {
         self.write(&format!("{name}.pem"), name, hosts, days_from_now(365))
     }
 
+    /// Like [`issue`](Self::issue), for a certificate that expires after this time.
+    pub fn issue_expiring(&self, name: &str, hosts: &[&str], lifetime: Duration) -> PathBuf {
+        let now = SystemTime::now();
+        self.write(&format!("{name}.pem"), name, hosts, now - 365 * DAY..now + lifetime)
+    }
+
     /// A client's certificate that expired yesterday.
     pub fn issue_expired(&self, name: &str) -> PathBuf {
         let now = SystemTime::now();
