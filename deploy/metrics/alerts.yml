@@ -101,7 +101,7 @@ groups:
       # The conditions that nodes report, except for the kinds with their own alerts. The list is generated from the
       # table of conditions. The condition check-failed means only that a scrape's short timeout has passed.
       - record: raftsman:condition:generic
-        expr: raftsman_condition{condition!~"backup-failing|budget-filling|budgets|certificate-expiring|compaction-failing|connections-filling|corrupt|deletion|disk-filling|failed|fenced|full|jobs-abandoned|jobs-died|jobs-removed|link-stalled|links|maintenance|min-isr|network|no-workers|offline|queues|quorum-lost|records-lost|scrub-overdue|tiering-failing|under-replicated|unrecoverable"}
+        expr: raftsman_condition{condition!~"backup-failing|budget-filling|budgets|certificate-expiring|compaction-failing|connections-filling|corrupt|deletion|demoted|disk-filling|failed|fenced|full|jobs-abandoned|jobs-died|jobs-removed|link-stalled|links|maintenance|min-isr|network|no-workers|offline|queues|quorum-lost|records-lost|scrub-overdue|tiering-failing|under-replicated|unrecoverable"}
       # RaftsmanCertificateExpiryImminent covers only the certificates of listeners.
       - alert: RaftsmanProblem
         expr: >-

@@ -87,10 +87,15 @@ impl Finding {
         }
     }
 
+    /// The conditions that no other finding explains.
+    pub fn unexplained(&self) -> impl Iterator<Item = &Condition> {
+        self.unexplained.iter().map(|index| &self.conditions[*index])
+    }
+
     /// A consequence has no remedies.
     pub fn remedies(&self) -> Vec<Remedy> {
         let general = || format!("{} [{}]", self.kind.remedy, self.kind.docs_command());
-        distinct(self.unexplained.iter().map(|index| match &self.conditions[*index].remedy {
+        distinct(self.unexplained().map(|condition| match &condition.remedy {
             Some(own) => Remedy::Specific(own.clone()),
             None => Remedy::General(general()),
         }))
@@ -151,6 +156,12 @@ mod tests {
     fn a_cause_explains_nothing_on_another_node() {
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&BROKER_DOWN, 3), (&DISK_HUNG, 2)]), "DISK-HUNG FENCED");
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&VOTER_MISSING, 3)]), "FENCED VOTER-MISSING");
+    }
+
+    #[test]
+    fn only_a_controller_explains_a_lost_quorum() {
+        assert_eq!(diagnosed(&[(&QUORUM_LOST, 1), (&DISK_HUNG, 4), (&BROKER_DOWN, 5)]), "QUORUM-LOST DISK-HUNG fenced");
+        assert_eq!(diagnosed(&[(&QUORUM_LOST, 1), (&DISK_HUNG, 1)]), "DISK-HUNG quorum-lost");
     }
 
     #[test]

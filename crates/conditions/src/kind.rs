@@ -68,6 +68,8 @@ pub struct Kind {
     pub causes: &'static [&'static Kind],
     /// Whether it has these consequences on other nodes too.
     pub affects_peers: bool,
+    /// Whether its messages show settings or quotas, which needs DescribeConfigs on the cluster.
+    pub shows_settings: bool,
     /// The member `kind` of the JSON, for a row that shares it with others. Otherwise empty.
     pub category: &'static str,
     /// The alerts that are specific to this kind.

@@ -43,6 +43,7 @@ fn broken_link(NodeDescription { node_id, unreachable_from: peers, .. }: &NodeDe
     (!peers.is_empty()).then(|| {
         let message = format!("broker{} {} cannot connect to broker {node_id}", plural(peers.len()), listed(peers, 10));
         Condition::new(&BROKEN_LINK, message)
+            .on_node(*node_id)
             .with_remedy("check the firewall, routes and DNS for the inter-broker address that each broker advertises")
     })
 }

@@ -25,7 +25,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Metadata};
 use raftsman_conditions::Condition;
-use raftsman_conditions::table::HIDDEN;
+use raftsman_conditions::table::CONDITIONS_UNKNOWN;
 use tokio::time::{Instant, timeout_at};
 
 pub use nodes::CLIENT_ID;
@@ -83,16 +83,17 @@ impl<'a> Check<'a> {
 async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, ClientError> {
     let Check { server, client, bootstrap_servers, connection_flags: flags, strictness } = check;
     let deadline = Instant::now() + client.options().api_timeout;
-    // Responses keep their order, so a request that may wait for another node gets its own connection.
+    // Responses keep their order, so the requests that wait for a controller get another connection.
+    let slow = &server.with_own_connections();
     // Brokers are probed after the quorum, so that the probe reaches a voter that has just restarted.
     let membership = async {
-        let quorum = quorum::ask(&server.with_own_connections(), deadline).await;
+        let quorum = quorum::ask(slow, deadline).await;
         (nodes::ask(client, &view.cluster, bootstrap_servers.split(',').collect(), &quorum).await, quorum)
     };
     let brokers = async {
         let reach = Reachability::probe(client, &view.cluster).await;
         let (reports, unserved) = tokio::join!(
-            node_reports::ask(server, client, &view.cluster, &reach, deadline, flags),
+            node_reports::ask([server, slow, client], &view.cluster, &reach, deadline, flags),
             leaders::ask(server, client, &view.topics, &reach, deadline),
         );
         (reports, unserved, reach)
@@ -100,7 +101,7 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
     let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), min_in_sync, level) = tokio::join!(
         brokers,
         deletion::ask(server, deadline, flags),
-        async { links::ask(&server.with_own_connections(), deadline).await },
+        links::ask(slow, deadline),
         directories::ask(server, client, &view.cluster, &view.topics, deadline),
         membership,
         leaders::min_in_sync(server, &view.topics, deadline),
@@ -111,10 +112,11 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
     let is_stale = view.cluster.is_stale || matches!(quorum, Quorum::Silent(_));
     let mut report = Report::of_view(&view.cluster, &view.topics, is_stale, flags);
     report.strictness = strictness;
-    report.conditions.extend(quorum.conditions().into_iter().chain(reach.conditions()).chain(unserved));
+    report.conditions.extend(quorum.conditions(&reports).into_iter().chain(reach.conditions()).chain(unserved));
     report.conditions.extend(directories.conditions(&reports.complete));
     // A missing voter is not expected to report.
-    let is_of_missing = |it: &Condition| it.kind == &HIDDEN && it.node.is_some_and(|node| quorum.is_missing(node.0));
+    let is_of_missing =
+        |it: &Condition| it.kind == &CONDITIONS_UNKNOWN && it.node.is_some_and(|node| quorum.is_missing(node.0));
     reports.checked.conditions.retain(|condition| !is_of_missing(condition));
     for checked in [reports.checked, deletion, links, nodes.checked] {
         report.conditions.extend(checked.conditions);

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClusterDescription};
-use raftsman_conditions::table::{CHECK_FAILED, CORRUPTION_UNKNOWN, HIDDEN};
+use raftsman_conditions::table::{CHECK_FAILED, CONDITIONS_UNKNOWN, CORRUPTION_UNKNOWN, HIDDEN};
 use raftsman_conditions::{Condition, reported_by};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::DescribeIntegrityResponse;
 use raftsman_types::{ErrorCode, listed, listed_of, size, span};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Checked;
 use super::reachability::Reachability;
@@ -25,6 +25,8 @@ pub struct NodeReports {
     pub checked: Checked,
     /// The nodes that have reported all their conditions, which Kafka and older releases do not.
     pub complete: BTreeSet<i32>,
+    /// The controllers that the brokers know of without asking the quorum.
+    pub controllers: BTreeSet<i32>,
 }
 
 enum Response {
@@ -37,26 +39,30 @@ enum Response {
     Failed(String),
 }
 
-/// `server` is connected only to a bootstrap address, which works even if the advertised one does not.
+/// `server` and `slow` are connected only to a bootstrap address, which works even if the advertised one does not.
 pub async fn ask(
-    server: &Client,
-    client: &Client,
+    [server, slow, client]: [&Client; 3],
     cluster: &ClusterDescription,
     reach: &Reachability,
     deadline: Instant,
     flags: &str,
 ) -> NodeReports {
-    let relay = &server.with_own_connections();
     let brokers = join_all(cluster.brokers.iter().map(|broker| async move {
         let id = broker.node_id;
         if broker.is_fenced {
             // It is probably stopped. Otherwise it may know why it is fenced.
-            let relayed = ask_through(relay, id, deadline).await;
+            let relayed = ask_through(server, id, deadline).await;
             return matches!(relayed, Response::Described(_)).then_some((id, relayed));
         }
-        Some((id, ask_broker(relay, client, id, reach.reaches(id), deadline).await))
+        Some((id, ask_broker(server, client, id, reach.reaches(id), deadline).await))
     }));
-    let (brokers, controllers) = tokio::join!(brokers, ask_controllers(server, relay, cluster, deadline));
+    let voters = async {
+        let quorum = timeout(server.options().request_timeout, slow.describe_quorum()).await.ok()?.ok()?;
+        Some(
+            ask_controllers(server, quorum.voters.iter().map(|voter| voter.node_id).collect(), cluster, deadline).await,
+        )
+    };
+    let (brokers, voters) = tokio::join!(brokers, voters);
     let brokers = BTreeMap::from_iter(brokers.into_iter().flatten());
     if brokers.values().any(|response| matches!(response, Response::OldRelease))
         && let Ok(Ok(described)) = timeout_at(deadline, server.describe_features()).await
@@ -65,12 +71,21 @@ pub async fn ask(
         // Kafka has no conditions, and does not look for corruption.
         return NodeReports::default();
     }
+    let controllers = match voters {
+        Some(voters) => voters,
+        // A controller may know why the quorum does not respond. Those that do not report are probably stopped.
+        None => {
+            let mut reports = ask_controllers(server, known_controllers(&brokers), cluster, deadline).await;
+            reports.retain(|_, response| matches!(response, Response::Described(_)));
+            reports
+        }
+    };
     NodeReports::of(&brokers, &controllers, flags)
 }
 
-async fn ask_broker(relay: &Client, client: &Client, id: i32, is_reachable: bool, deadline: Instant) -> Response {
+async fn ask_broker(server: &Client, client: &Client, id: i32, is_reachable: bool, deadline: Instant) -> Response {
     if !is_reachable {
-        return match ask_through(relay, id, deadline).await {
+        return match ask_through(server, id, deadline).await {
             Response::Unreachable(_) => Response::Unreachable("its address takes no connection from here".to_owned()),
             Response::Failed(cause) => {
                 Response::Failed(format!("its address is unreachable, and the bootstrap server failed too: {cause}"))
@@ -80,7 +95,7 @@ async fn ask_broker(relay: &Client, client: &Client, id: i32, is_reachable: bool
     }
     match describe(client, Some(id), None, deadline).await {
         // A broker that accepts no more clients, for example, still serves other brokers.
-        failed @ Response::Failed(_) => match ask_through(relay, id, deadline).await {
+        failed @ Response::Failed(_) => match ask_through(server, id, deadline).await {
             described @ Response::Described(_) => described,
             _ => failed,
         },
@@ -88,23 +103,25 @@ async fn ask_broker(relay: &Client, client: &Client, id: i32, is_reachable: bool
     }
 }
 
-/// Asks the voters that are not brokers. The quorum check reports if they are unknown.
+fn known_controllers(brokers: &BTreeMap<i32, Response>) -> BTreeSet<i32> {
+    described(brokers).flat_map(|broker| broker.controllers.iter().copied()).collect()
+}
+
+/// Asks those of the controllers that are not brokers.
 async fn ask_controllers(
     server: &Client,
-    relay: &Client,
+    mut ids: BTreeSet<i32>,
     cluster: &ClusterDescription,
     deadline: Instant,
 ) -> BTreeMap<i32, Response> {
-    let server = server.with_own_connections();
-    let Ok(Ok(quorum)) = timeout_at(deadline, server.describe_quorum()).await else { return BTreeMap::new() };
-    let voters = quorum.voters.iter().map(|voter| voter.node_id);
-    let controllers = voters.filter(|id| cluster.brokers.iter().all(|broker| broker.node_id != *id));
-    let asked = controllers.map(|id| async move { (id, ask_through(relay, id, deadline).await) });
+    ids.retain(|id| cluster.brokers.iter().all(|broker| broker.node_id != *id));
+    let asked = ids.into_iter().map(|id| async move { (id, ask_through(server, id, deadline).await) });
     join_all(asked).await.into_iter().collect()
 }
 
-async fn ask_through(relay: &Client, id: i32, deadline: Instant) -> Response {
-    match describe(relay, None, Some(id), deadline).await {
+/// Uses a new connection, because a node that does not respond would delay the requests for the others.
+async fn ask_through(server: &Client, id: i32, deadline: Instant) -> Response {
+    match describe(&server.with_own_connections(), None, Some(id), deadline).await {
         Response::Described(other) if other.node_id != id => {
             Response::Unreachable("the bootstrap server's release cannot ask other nodes".to_owned())
         }
@@ -158,7 +175,7 @@ impl NodeReports {
         conditions.extend(controllers.iter().filter_map(|(id, response)| match response {
             Response::Unreachable(cause) | Response::Failed(cause) => {
                 let message = format!("controller {id} has not reported its conditions: {cause}");
-                Some(Condition::new(&HIDDEN, message).on_node(*id))
+                Some(Condition::new(&CONDITIONS_UNKNOWN, message).on_node(*id))
             }
             Response::Described(_) | Response::OldRelease | Response::Denied => None,
         }));
@@ -166,11 +183,11 @@ impl NodeReports {
         conditions.extend((!older.is_empty()).then(|| {
             let message =
                 format!("these brokers report hung disks, certificates and backups only after an upgrade: {older}");
-            Condition::new(&HIDDEN, message)
+            Condition::new(&CONDITIONS_UNKNOWN, message)
         }));
         let notes = described(brokers).flat_map(repairs).chain(scrubs(described(brokers).collect())).collect();
         let complete = nodes().filter(|node| node.has_conditions).map(|node| node.node_id).collect();
-        NodeReports { checked: Checked { conditions, notes }, complete }
+        NodeReports { checked: Checked { conditions, notes }, complete, controllers: known_controllers(brokers) }
     }
 }
 
@@ -278,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_broker_is_a_problem_and_other_nodes_without_a_report_are_hidden() {
+    fn a_silent_broker_is_a_problem_and_other_nodes_without_a_report_are_not() {
         let older = DescribeIntegrityResponse { node_id: 5, ..Default::default() };
         let brokers = [
             (1, node(1, &[Condition::new(&BACKUP_FAILING, "run:").with_command("raftsman backup")])),
@@ -294,9 +311,9 @@ mod tests {
             "Disk hung: see raftsman docs",
             "Corruption unknown: node 3: broken",
             "Warning: Corruption unknown: node 2: its release does not scrub. Upgrade it",
+            "Warning: run: raftsman backup --flags",
             "Warning: controller 9 has not reported its conditions: gone",
             "Warning: these brokers report hung disks, certificates and backups only after an upgrade: 5",
-            "Warning: run: raftsman backup --flags",
         ];
         assert_eq!(lines(&reports), expected);
         assert_eq!(reports.complete, [1, 8].into());

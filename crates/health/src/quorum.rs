@@ -7,8 +7,10 @@ use raftsman_client::{Client, ClientError, QuorumDescription};
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::{HIDDEN, QUORUM_LOST, VOTER_MISSING};
 use raftsman_net::join_host_port;
-use raftsman_types::ErrorCode;
+use raftsman_types::{BrokerId, ErrorCode};
 use tokio::time::{Instant, timeout_at};
+
+use super::node_reports::NodeReports;
 
 const ASK_EVERY: Duration = Duration::from_millis(50);
 /// Running voters may need this long to be heard.
@@ -39,17 +41,25 @@ impl Quorum {
         }
     }
 
-    pub fn conditions(&self) -> Vec<Condition> {
+    pub fn conditions(&self, reports: &NodeReports) -> Vec<Condition> {
         match self {
             Quorum::Known { missing, .. } => {
-                missing.iter().map(|(id, _)| Condition::new(&VOTER_MISSING, self.line()).on_node(*id)).collect()
+                let condition = |id: i32| Condition {
+                    remedy: remedy_if_unlisted(id, &reports.controllers),
+                    ..Condition::new(&VOTER_MISSING, self.line()).on_node(id)
+                };
+                missing.iter().map(|(id, _)| condition(*id)).collect()
             }
             Quorum::Denied(_) => {
                 let message = "Permission denied: the check needs Describe on the cluster, except with --server-only";
                 vec![Condition::new(&HIDDEN, message)]
             }
             Quorum::Unsupported(_) => Vec::new(),
-            Quorum::Silent(_) => vec![Condition::new(&QUORUM_LOST, self.line())],
+            Quorum::Silent(_) => {
+                let lost = Condition::new(&QUORUM_LOST, self.line());
+                let suspects = Vec::from_iter(suspects(reports).into_iter().map(|id| lost.clone().on_node(id)));
+                if suspects.is_empty() { vec![lost] } else { suspects }
+            }
         }
     }
 
@@ -94,6 +104,25 @@ impl Quorum {
             Quorum::Denied(why) | Quorum::Unsupported(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
         }
     }
+}
+
+/// A voter that the operator has removed from the list counts until the quorum has applied that change.
+fn remedy_if_unlisted(id: i32, listed: &BTreeSet<i32>) -> Option<String> {
+    (!listed.is_empty() && !listed.contains(&id)).then(|| {
+        format!(
+            "the brokers do not list controller {id}. If you are removing it, wait until the remaining controllers run \
+             with the new controller.quorum.voters. Otherwise start it with its original disk"
+        )
+    })
+}
+
+/// The controllers that may be why the quorum is lost: those that are silent or report a cause, or else all.
+/// The quorum's own remedy is hidden only if each of them has such a cause.
+fn suspects(reports: &NodeReports) -> Vec<i32> {
+    let causes = || reports.checked.conditions.iter().filter(|condition| condition.kind.explains(&QUORUM_LOST));
+    let is_suspect = |id: &i32| !reports.complete.contains(id) || causes().any(|it| it.node == Some(BrokerId(*id)));
+    let all = || reports.controllers.iter().copied();
+    if all().any(|id| is_suspect(&id)) { all().filter(is_suspect).collect() } else { all().collect() }
 }
 
 /// Asks until the leader has heard from every voter since the first question, for at most half of
@@ -150,8 +179,39 @@ fn judge(quorum: &QuorumDescription, present: &BTreeSet<i32>) -> Quorum {
 #[cfg(test)]
 mod tests {
     use raftsman_client::QuorumReplica;
+    use raftsman_conditions::diagnose;
+    use raftsman_conditions::table::DISK_HUNG;
 
     use super::*;
+    use crate::Checked;
+
+    #[test]
+    fn a_lost_quorum_keeps_its_remedy_unless_each_missing_controller_has_a_cause() {
+        for (reported, hung, keeps_remedy) in [
+            (&[1, 2, 3][..], &[1, 2][..], false),
+            (&[1, 2], &[1], true),
+            (&[1, 2, 3, 4], &[4], true),
+            (&[4], &[4], true),
+        ] {
+            let conditions = Vec::from_iter(hung.iter().map(|id| Condition::new(&DISK_HUNG, "").on_node(*id)));
+            let reports = NodeReports {
+                checked: Checked { conditions: conditions.clone(), notes: Vec::new() },
+                complete: reported.iter().copied().collect(),
+                controllers: [1, 2, 3].into(),
+            };
+            let findings = diagnose(&[Quorum::Silent(String::new()).conditions(&reports), conditions].concat());
+            let lost = findings.iter().find(|finding| finding.kind == &QUORUM_LOST).unwrap();
+            assert_eq!(lost.remedy().is_some(), keeps_remedy, "{reported:?} {hung:?}");
+        }
+    }
+
+    #[test]
+    fn a_voter_that_is_no_longer_listed_need_not_be_started() {
+        let reports = NodeReports { controllers: [1, 2, 3].into(), ..NodeReports::default() };
+        let quorum = Quorum::Known { voters: 5, leader: 1, missing: vec![(3, None), (4, None)] };
+        let remedies = Vec::from_iter(quorum.conditions(&reports).into_iter().map(|condition| condition.remedy));
+        assert!(matches!(&remedies[..], [None, Some(remedy)] if remedy.contains("removing")), "{remedies:?}");
+    }
 
     #[test]
     fn voters_are_not_blamed_for_a_server_that_stops_during_the_check() {

@@ -28,7 +28,7 @@ impl Strictness {
     fn fails(self, severity: Severity) -> bool {
         match severity {
             Severity::Warning => self.fails_on_warnings,
-            Severity::Unknown => self.fails_on_unknown,
+            Severity::Unknown => self.fails_on_unknown || self.fails_on_warnings,
             Severity::Problem | Severity::Critical => true,
         }
     }
@@ -73,6 +73,11 @@ pub(crate) fn partitions_where(topics: &Metadata, matches: impl Fn(&str, &Partit
 
 fn about_partitions(kind: &'static Kind, partitions: &[String]) -> Option<Condition> {
     (!partitions.is_empty()).then(|| Condition::new(kind, listed(partitions, MAX_NAMES)))
+}
+
+/// Nodes and clients choose parts of the lines.
+fn printable(line: &str) -> String {
+    line.replace(|sign: char| sign.is_control() && sign != '\t', "?")
 }
 
 impl Report {
@@ -141,7 +146,10 @@ impl Report {
         };
         match finding.kind {
             kind if kind == &BROKER_DOWN => {
-                match &Vec::from_iter(BTreeSet::from_iter(finding.conditions.iter().filter_map(|it| it.node)))[..] {
+                // The title precedes the remedy, which is only for the brokers without another cause.
+                let is_named = |it: &&Condition| finding.cause.is_some() || finding.unexplained().any(|own| own == *it);
+                let named = BTreeSet::from_iter(finding.conditions.iter().filter(is_named).filter_map(|it| it.node));
+                match &Vec::from_iter(named)[..] {
                     [id] => format!("Broker {id} is down"),
                     ids => format!("Brokers {} are down", listed(ids, MAX_NAMES)),
                 }
@@ -189,16 +197,17 @@ impl Report {
 
     /// The whole report, with the verdict on its last line.
     pub fn lines(&self, cluster: &ClusterDescription) -> Vec<String> {
-        let mut lines = self.details(cluster);
-        lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
-        lines
+        [self.details(cluster), self.remedies(), vec![self.verdict().to_owned()]].concat()
     }
 
-    /// The lines before the verdict.
+    pub fn verdict(&self) -> &'static str {
+        if self.is_well() { "OK" } else { "NOT OK" }
+    }
+
+    /// The lines before the remedies.
     pub fn details(&self, cluster: &ClusterDescription) -> Vec<String> {
         let mut lines = self.summary(cluster);
-        let findings = self.findings();
-        lines.extend(findings.iter().flat_map(|finding| self.lines_of(finding)));
+        lines.extend(self.findings().iter().flat_map(|finding| self.lines_of(finding)));
         if !self.unconfirmed.is_empty() {
             lines.push(format!("Leader unconfirmed: {}", listed(&self.unconfirmed, MAX_NAMES)));
         }
@@ -206,20 +215,26 @@ impl Report {
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
         }
-        for finding in findings.iter().filter(|finding| self.strictness.fails(finding.kind.severity)) {
+        lines.iter().map(|line| printable(line)).collect()
+    }
+
+    /// The lines for the causes that fail the check.
+    pub fn remedies(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for finding in self.findings().iter().filter(|finding| self.strictness.fails(finding.kind.severity)) {
             lines.extend(finding.remedies().into_iter().map(|remedy| match remedy {
                 Remedy::General(text) => format!("Remedy: {}. {text}", finding.title),
-                Remedy::Specific(text) => format!("Remedy: {text}"),
+                Remedy::Specific(text) => format!("Remedy: {}", printable(&text)),
             }));
         }
-        // Nodes and clients choose parts of these lines.
-        lines.into_iter().map(|line| line.replace(|sign: char| sign.is_control() && sign != '\t', "?")).collect()
+        lines
     }
 
     fn lines_of(&self, finding: &Finding) -> Vec<String> {
-        let fails = self.strictness.fails(finding.kind.severity);
-        let mut lines = if finding.kind == &HIDDEN && fails { finding.details() } else { finding.lines() };
-        if finding.kind.severity == Severity::Warning && finding.kind.line == Line::WARNING && !fails {
+        let Finding { kind, .. } = *finding;
+        let mut lines =
+            if kind == &HIDDEN && self.strictness.fails_on_unknown { finding.details() } else { finding.lines() };
+        if !self.strictness.fails(kind.severity) && matches!(kind.line, Line::Each(_) | Line::Joined(_)) {
             lines.extend(finding.remedy().map(|remedy| format!("Advice: {remedy}")));
         }
         lines

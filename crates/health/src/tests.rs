@@ -8,6 +8,7 @@ use raftsman_conditions::table::{
 use raftsman_types::{ErrorCode, TopicId};
 
 use crate::leaders::below_min_in_sync;
+use crate::node_reports::NodeReports;
 use crate::quorum::Quorum;
 use crate::{Report, Strictness};
 
@@ -56,7 +57,7 @@ fn printed(report: &Report) -> Vec<String> {
 }
 
 fn with_quorum(mut report: Report, quorum: Quorum) -> Report {
-    report.conditions.extend(quorum.conditions());
+    report.conditions.extend(quorum.conditions(&NodeReports::default()));
     Report { quorum: Some(quorum), ..report }
 }
 
@@ -101,11 +102,14 @@ fn a_leader_that_does_not_serve_is_not_ok() {
 }
 
 #[test]
-fn hidden_parts_fail_only_a_strict_check() {
+fn hidden_parts_fail_only_on_request() {
     let mut report =
         healthy_with([Condition::new(&HIDDEN, "Permission denied"), Condition::new(&NOT_CHECKED, "node 1")]);
+    let lines = printed(&report);
+    assert_eq!(lines[..2], ["Warning: Permission denied", "Not checked, unreachable from here: node 1"]);
+    assert!(lines[2].starts_with("Advice: ") && lines[3] == "OK", "{lines:?}");
     report.strictness.fails_on_warnings = true;
-    assert_eq!(printed(&report), ["Warning: Permission denied", "Not checked, unreachable from here: node 1", "OK"]);
+    assert!(!report.is_well());
     let lines = printed(&Report { strictness: STRICT, ..report });
     assert_eq!([&lines[0], lines.last().unwrap()], ["Permission denied", "NOT OK"]);
 }

@@ -203,7 +203,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(ApiKey::CommitLinkOffsets, 0..=0, links::commit_offsets::handle, needs ClusterAction Cluster),
     api!(ApiKey::ResumeDeletion, 0..=0, cluster::resume_deletion::handle, asks [Describe Cluster, Alter Cluster]),
     api!(reading ApiKey::DescribeIntegrity, 0..=0, cluster::describe_integrity::handle,
-        asks [Describe Cluster, Describe Topic, Describe Group]),
+        asks [Describe Cluster, DescribeConfigs Cluster, Describe Topic, Describe Group]),
     api!(forwarded ApiKey::AlterMaintenance, 0..=0, alter_maintenance::AlterMaintenanceRequest),
     api!(ApiKey::DescribeQuarantine, 0..=0, cluster::quarantine::describe, needs Describe Cluster,
         asks [Describe Topic]),

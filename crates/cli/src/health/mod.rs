@@ -34,7 +34,8 @@ pub struct HealthArguments {
     /// of the cluster, or if brokers advertise the same loopback address on any listener.
     #[arg(long, conflicts_with = "server_only")]
     pub strict: bool,
-    /// Also fail on warnings, such as a late backup or a certificate that expires soon. Suitable for a cron job.
+    /// Also fail on warnings, such as a late backup or a certificate that expires soon, and if a part of the
+    /// cluster was not checked. Suitable for a cron job.
     #[arg(long, conflicts_with = "server_only")]
     fail_on_warnings: bool,
     /// Print the result as one JSON object.

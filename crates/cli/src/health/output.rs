@@ -14,9 +14,20 @@ pub(super) struct Checked {
     pub result: Result<(Report, ClusterDescription), Failure>,
 }
 
+impl Checked {
+    /// A check that passes prints no remedies. With `--server-only`, it can pass despite findings.
+    fn remedies(&self) -> Vec<String> {
+        match &self.result {
+            Ok((report, _)) if !self.is_well => report.remedies(),
+            _ => Vec::new(),
+        }
+    }
+}
+
 pub(super) fn lines_of_one(checked: Checked) -> Result<Vec<String>, Failure> {
+    let remedies = checked.remedies();
     let (report, cluster) = checked.result?;
-    Ok(report.lines(&cluster))
+    Ok([report.details(&cluster), remedies, vec![report.verdict().to_owned()]].concat())
 }
 
 /// Scripts look for the line `OK`, so only the verdict on both clusters has that form.
@@ -29,6 +40,7 @@ pub(super) fn lines_of_both(chosen: &Checked, local: &Checked) -> Vec<String> {
             Ok((report, cluster)) => lines.extend(report.details(cluster)),
             Err(failure) => lines.push(format!("Error: {failure}")),
         }
+        lines.extend(checked.remedies());
         lines.push(String::new());
     }
     lines.push(if chosen.is_well && local.is_well { "OK" } else { "NOT OK" }.to_owned());

@@ -50,7 +50,7 @@ impl Client {
         group_id: &str,
     ) -> Result<Option<ConsumerGroupDescription>, ClientError> {
         let group_ids = vec![Str::copy_from(group_id)];
-        let request = ConsumerGroupDescribeRequest { group_ids, include_authorized_operations: false };
+        let request = ConsumerGroupDescribeRequest { group_ids, include_last_subscription: true, ..Default::default() };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             if !connection.serves(ApiKey::ConsumerGroupDescribe) {

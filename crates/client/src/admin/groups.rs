@@ -87,8 +87,8 @@ impl Client {
     /// # Errors
     /// `GROUP_ID_NOT_FOUND` from servers that report it, another error, or no server responded.
     pub async fn describe_group(&self, group_id: &str) -> Result<GroupDescription, ClientError> {
-        let request =
-            DescribeGroupsRequest { groups: vec![Str::copy_from(group_id)], include_authorized_operations: false };
+        let groups = vec![Str::copy_from(group_id)];
+        let request = DescribeGroupsRequest { groups, include_last_subscription: true, ..Default::default() };
         let ask = async || {
             let (coordinator, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_GROUPS_VERSION).await?;

@@ -9,12 +9,12 @@ kinds! {
         page: "share-groups#dead-letter-queue",
         alerts: &["RaftsmanDeadLettersBlocked", "RaftsmanQueueAtLimit"],
     }
-    JOBS_FAILING = Problem "jobs-failing" "Every job of a queue fails" {
+    JOBS_FAILING = Critical "jobs-failing" "Every job of a queue fails" {
         line: Each("Jobs failing"),
         remedy: "Read the workers' logs, and fix or stop the workers. Then run `raftsman queues redrive`",
         page: "operating-queues#failing-jobs",
     }
-    SHARE_SESSIONS_EXHAUSTED = Problem "share-sessions" "A broker rejects new workers" {
+    SHARE_SESSIONS_EXHAUSTED = Critical "share-sessions" "A broker rejects new workers" {
         line: Each("Workers rejected"),
         remedy: "Stop the workers that you do not need, or raise `group.share.max.share.sessions`",
         page: "share-groups#settings",

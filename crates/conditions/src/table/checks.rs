@@ -28,6 +28,7 @@ kinds! {
         category: "deletion",
     }
     HIDDEN = Unknown "hidden" "Not everything was checked" {
+        line: Advice,
         remedy: "Allow `Describe` on the cluster and all topics, upgrade older nodes, and run the check where it reaches \
                  all advertised addresses",
         page: "monitoring#health-checks",
@@ -42,6 +43,11 @@ kinds! {
         line: Advice,
         remedy: "Allow `DescribeConfigs` on the cluster",
         page: "monitoring#health-checks",
+    }
+    CONDITIONS_UNKNOWN = Warning "conditions-unknown" "Some nodes did not report their conditions" {
+        remedy: "Upgrade these nodes to release 0.6.0 or later. Controllers must also allow the brokers `Describe` on the \
+                 cluster",
+        page: "upgrading#rolling-upgrade",
     }
     NEWER_PROBLEM = Problem "newer-problem" "A node of a newer release reports a problem" {
         line: Each("Problem"),

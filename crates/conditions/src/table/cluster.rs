@@ -1,8 +1,8 @@
 //! What the outside view of `raftsman health` shows: reachability, the quorum and the ISRs.
 
 use super::{
-    CHECK_FAILED, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED,
-    LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING,
+    CHECK_FAILED, CONDITIONS_UNKNOWN, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN,
+    INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED, LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING,
 };
 use crate::Line::{Advice, Each, Joined, Labelled, Summary};
 
@@ -27,6 +27,7 @@ kinds! {
                  check the majority before you replace it",
         page: "recovery#the-quorum-is-lost",
         causes: &[&STALE_METADATA, &NO_CONTROLLER],
+        affects_peers: true,
         category: "quorum",
         alerts: &["RaftsmanNoController"],
     }
@@ -53,7 +54,7 @@ kinds! {
         causes: &[&VOTER_MISSING, &OFFLINE, &UNDER_MIN_ISR, &DEMOTED, &UNRESPONSIVE],
         alerts: &["RaftsmanNodeDown", "RaftsmanNodeMissing", "RaftsmanNotReady"],
     }
-    UNREACHABLE = Problem "unreachable" "Clients on this host cannot reach a broker" {
+    UNREACHABLE = Critical "unreachable" "Clients on this host cannot reach a broker" {
         line: Each("Unreachable broker"),
         remedy: "Check that the broker runs. Then check the firewall, DNS and its `advertised.listeners`",
         page: "troubleshooting#clients-connect-then-time-out",
@@ -78,13 +79,14 @@ kinds! {
         remedy: "Repair the disk, CPU or network that the finding names. The demotion then ends automatically",
         page: "slow-nodes#a-broker-is-demoted",
         causes: &[&UNDER_MIN_ISR],
+        alerts: &["RaftsmanBrokerDemoted"],
     }
     VOTER_MISSING = Problem "voter-missing" "The quorum lacks a voter" {
         line: Summary("Quorum: … Missing"),
         remedy: "Start the missing controllers with their original disks. If a disk is gone, check the majority before \
-                 you replace it. If you have removed a controller, delete it from `controller.quorum.voters` on all nodes",
+                 you replace it",
         page: "recovery#the-quorum-is-lost",
-        causes: &[&CHECK_FAILED],
+        causes: &[&CHECK_FAILED, &CONDITIONS_UNKNOWN],
         category: "quorum",
     }
     OFFLINE = Critical "offline" "Partitions are offline" {

@@ -45,6 +45,7 @@ const DEFAULTS: Kind = Kind {
     page: "",
     causes: &[],
     affects_peers: false,
+    shows_settings: false,
     category: "",
     alerts: &[],
 };

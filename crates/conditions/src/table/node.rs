@@ -27,7 +27,7 @@ kinds! {
         remedy: "Write the dynamic keystore and truststore into `server.properties`, and then restart the node",
         page: "security/tls#rotate-a-certificate",
     }
-    SIGNING_KEYS_MISSING = Problem "signing-keys-missing" "A node rejects all OAuth clients" {
+    SIGNING_KEYS_MISSING = Critical "signing-keys-missing" "A node rejects all OAuth clients" {
         line: Each("No signing keys"),
         remedy: "Check `sasl.oauthbearer.jwks.endpoint.url`, and that the node can reach and trusts the provider. \
                  Restart no other node until then",
@@ -49,7 +49,7 @@ kinds! {
         page: "client-budgets#make-room",
         alerts: &["RaftsmanClientBudgetFills", "RaftsmanClientBudgetLacksReserve", "RaftsmanPartitionBudgetFills"],
     }
-    CONNECTIONS_EXHAUSTED = Problem "connections-exhausted" "A node accepts no new clients" {
+    CONNECTIONS_EXHAUSTED = Critical "connections-exhausted" "A node accepts no new clients" {
         line: Each("Connection limit reached"),
         remedy: "Stop the application that leaks connections, or raise the named limit",
         page: "limits#connections",
@@ -71,14 +71,17 @@ kinds! {
     QUOTA_THROTTLING = Warning "quota-throttling" "A quota keeps throttling clients" {
         remedy: "Raise the quota with `kafka-configs`, unless the throttling is intended",
         page: "quotas#find-throttled-clients",
+        shows_settings: true,
     }
     SETTING_IGNORED = Warning "setting-ignored" "A setting has no effect" {
         remedy: "Change the value with `kafka-configs`, or correct the node's settings and restart it",
         page: "troubleshooting#a-setting-has-no-effect",
+        shows_settings: true,
     }
     SETTING_NOT_APPLIED = Warning "setting-not-applied" "A dynamic setting has no effect" {
         remedy: "Correct or delete the setting with `kafka-configs`",
         page: "troubleshooting#a-setting-has-no-effect",
+        shows_settings: true,
     }
     VOTER_ADDRESS = Warning "voter-address" "A controller's address is outdated" {
         remedy: "Update `controller.quorum.voters`, and restart the nodes one at a time",
@@ -90,7 +93,7 @@ kinds! {
         page: "metadata-quorum#outdated-and-copied-directories",
         causes: &[&VOTER_MISSING],
     }
-    API_DOWN = Problem "api-down" "A node does not serve its schema registry or REST proxy" {
+    API_DOWN = Critical "api-down" "A node does not serve its schema registry or REST proxy" {
         line: Each("Service down"),
         remedy: "Read the node's log. If the port cannot be opened, choose a free one. Then restart the node",
         page: "troubleshooting#a-node-does-not-start-or-join",
@@ -99,12 +102,12 @@ kinds! {
         remedy: "Read the node's log. If the port cannot be opened, choose a free one. Then restart the node",
         page: "troubleshooting#a-node-does-not-start-or-join",
     }
-    REGISTRY_FAILING = Problem "registry-failing" "The schema registry cannot use its topic" {
+    REGISTRY_FAILING = Critical "registry-failing" "The schema registry cannot use its topic" {
         line: Each("Schema registry failing"),
         remedy: "Check the replicas and settings of the topic `_schemas`",
         page: "schemas#storage-and-availability",
     }
-    INTERNAL_TOPIC_MISSING = Problem "internal-topic-missing" "An internal topic cannot be created" {
+    INTERNAL_TOPIC_MISSING = Critical "internal-topic-missing" "An internal topic cannot be created" {
         line: Each("Internal topic missing"),
         remedy: "Start more brokers, or lower the named replication factor on all brokers and restart them",
         page: "coordinators#internal-topics",
@@ -114,7 +117,7 @@ kinds! {
         remedy: "Start more brokers, or lower `offsets.topic.replication.factor` on all brokers and restart them",
         page: "coordinators#internal-topics",
     }
-    COORDINATOR_FAILING = Problem "coordinator-failing" "A coordinator cannot load its state or end transactions" {
+    COORDINATOR_FAILING = Critical "coordinator-failing" "A coordinator cannot load its state or end transactions" {
         line: Each("Coordinator failing"),
         remedy: "Bring the replicas of the named partition back in sync, and read its leader's log",
         page: "coordinators#failover",

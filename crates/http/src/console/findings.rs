@@ -3,7 +3,7 @@
 use axum::extract::State;
 use raftsman_client::Client;
 use raftsman_client::group_lag::{Stall, StallCause};
-use raftsman_conditions::table::{GROUP_STALLED, GROUP_WITHOUT_MEMBERS, HIDDEN};
+use raftsman_conditions::table::{GROUP_STALLED, GROUP_WITHOUT_MEMBERS, HIDDEN, NO_WORKERS};
 use raftsman_conditions::{Condition, Finding, Kind, diagnose};
 use raftsman_health::{Check, Report, Strictness, View, is_from_metadata, with_timeout};
 use raftsman_metadata::Resource;
@@ -46,7 +46,11 @@ pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, que
     let image = console.metadata.load();
     let is_hidden = |name: &str| image.topic_by_name(name).is_some() && !user.may_describe(Resource::Topic(name));
     let mut findings = Vec::from_iter(report.findings().iter().map(|finding| describe(finding, &is_hidden)));
-    findings.extend(describe_stalls(console.history.stalled_groups(&user), now_ms()));
+    let unattended = report.conditions.iter().filter(|condition| condition.kind == &NO_WORKERS);
+    let unattended = Vec::from_iter(unattended.flat_map(|condition| &condition.groups));
+    let mut stalled = console.history.stalled_groups(&user);
+    stalled.retain(|(name, _)| unattended.iter().all(|queue| ***queue != **name));
+    findings.extend(describe_stalls(stalled, now_ms()));
     Ok(Json(json!({ "findings": findings, "spareNodes": report.spare_nodes() })))
 }
 

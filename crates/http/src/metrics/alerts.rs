@@ -28,7 +28,6 @@ const WITHOUT_KIND: &[(&[&str], &str)] = &[
         "they need a rate or a history",
     ),
     (&["RaftsmanTransactionHangs", "RaftsmanTransactionHoldsUpCopying"], "they watch one transaction over time"),
-    (&["RaftsmanBrokerDemoted"], "no node reports a demotion as a condition, so no generic alert repeats it"),
     (&["RaftsmanConsumerBehind", "RaftsmanConsumerOutOfRange"], "how far a group may lag is the application's choice"),
 ];
 

@@ -59,8 +59,11 @@ pub struct ConnectionUsage {
     pub limit: usize,
 }
 
+/// A listener, its limit, and what that limit does to clients.
+type StreakKey = (Arc<str>, ConnectionLimit, LimitEffect);
+
 #[derive(Default)]
-pub(crate) struct Shortages(Mutex<BTreeMap<(Arc<str>, ConnectionLimit, LimitEffect), Streak>>);
+pub(crate) struct Shortages(Mutex<BTreeMap<StreakKey, Streak>>);
 
 impl Shortages {
     pub(crate) fn record_rejection(&self, listener: &Arc<str>, limit: ConnectionLimit, address: IpAddr) {

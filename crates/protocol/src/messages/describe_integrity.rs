@@ -111,6 +111,8 @@ pub struct DescribeIntegrityResponse {
     pub conditions: Vec<DescribedCondition>,
     /// Version 0, tag 8, nullable, default null.
     pub error_message: Option<Str>,
+    /// Version 0, tag 9.
+    pub controllers: Vec<i32>,
 }
 
 impl Default for DescribeIntegrityResponse {
@@ -135,6 +137,7 @@ impl Default for DescribeIntegrityResponse {
             has_conditions: false,
             conditions: Vec::new(),
             error_message: None,
+            controllers: Vec::new(),
         }
     }
 }
@@ -165,6 +168,7 @@ impl Message for DescribeIntegrityResponse {
             has_conditions: false,
             conditions: Vec::new(),
             error_message: None,
+            controllers: Vec::new(),
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
@@ -174,6 +178,7 @@ impl Message for DescribeIntegrityResponse {
                 6 => value.has_conditions = r.bool()?,
                 7 => value.conditions = r.array(true, 16, |r| DescribedCondition::decode(r, version))?,
                 8 => value.error_message = r.nullable_string(true)?,
+                9 => value.controllers = r.array(true, 4, Reader::i32)?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -202,12 +207,14 @@ impl Message for DescribeIntegrityResponse {
         let has_has_conditions = self.has_conditions;
         let has_conditions = !self.conditions.is_empty();
         let has_error_message = self.error_message.is_some();
+        let has_controllers = !self.controllers.is_empty();
         w.uvarint(
             u32::from(has_budgets)
                 + u32::from(has_findings)
                 + u32::from(has_has_conditions)
                 + u32::from(has_conditions)
-                + u32::from(has_error_message),
+                + u32::from(has_error_message)
+                + u32::from(has_controllers),
         );
         if has_budgets {
             w.tagged_field(0, |w| w.array(&self.budgets, true, |w, value| value.encode(w, version)))?;
@@ -226,6 +233,15 @@ impl Message for DescribeIntegrityResponse {
         }
         if has_error_message {
             w.tagged_field(8, |w| w.nullable_string(self.error_message.as_ref(), true))?;
+        }
+        if has_controllers {
+            w.tagged_field(9, |w| {
+                w.array(&self.controllers, true, |w, value| {
+                    w.i32(*value);
+                    Ok(())
+                })?;
+                Ok(())
+            })?;
         }
         Ok(())
     }

@@ -6,14 +6,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::select_ok;
+use raftsman_conditions::table;
 use raftsman_protocol::messages::describe_integrity::{
     DescribeIntegrityRequest, DescribeIntegrityResponse, DescribedCondition,
 };
+use raftsman_settings::node::CONTROLLER_QUORUM_VOTERS;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::describe_quorum::address_of;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{Context, Node};
+use crate::api::{BrokerState, Context, Node};
+use crate::peers::PeerError;
 
 /// The maximum number of conditions of each kind that a response spells out.
 const MAX_LISTED: usize = 12;
@@ -61,11 +65,34 @@ async fn ask(
     if state.metadata.load().broker(node).is_some() {
         return state.peers.ask_registered(node, request).await.map_err(|error| error.to_string());
     }
-    let quorum = state.controller.describe_quorum().await.map_err(|error| error.to_string())?;
-    let member = quorum.members.iter().find(|member| member.node_id == node.0);
-    let (host, port) = member.and_then(address_of).ok_or("it is neither a broker nor a controller")?;
-    let asked = state.peers.ask_controller(node, (&host, port), &state.config.controller_security, request).await;
-    asked.map_err(|error| error.to_string())
+    let described =
+        tokio::time::timeout(timeout(request.conditions_timeout_ms) / 2, state.controller.describe_quorum());
+    let addresses = match described.await {
+        Ok(Ok(quorum)) => {
+            let member = quorum.members.iter().find(|member| member.node_id == node.0);
+            Vec::from_iter(member.and_then(address_of).map(|(host, port)| (host.to_string(), port)))
+        }
+        // A controller rejects a connection that expects another node.
+        _ => state.config.controller_endpoints.clone(),
+    };
+    if addresses.is_empty() {
+        return Err("it is neither a broker nor a controller".to_owned());
+    }
+    let security = &state.config.controller_security;
+    let attempts = addresses
+        .iter()
+        .map(|(host, port)| Box::pin(state.peers.ask_controller(node, (host, *port), security, request)));
+    select_ok(attempts).await.map(|(response, _)| response).map_err(|error| match error {
+        PeerError::Connection { address, error, .. } => format!("{address}: {error}"),
+        other => other.to_string(),
+    })
+}
+
+/// The controllers that this broker knows of without asking the quorum.
+pub(super) fn controllers(state: &BrokerState) -> Vec<i32> {
+    let voters = CONTROLLER_QUORUM_VOTERS.value_in(&state.config.raw).unwrap_or_default();
+    let listed = Vec::from_iter(voters.iter().filter_map(|voter| voter.split_once('@')?.0.trim().parse().ok()));
+    if listed.is_empty() { state.metadata.load().controllers.keys().map(|id| id.0).collect() } else { listed }
 }
 
 fn timeout(timeout_ms: i32) -> Duration {
@@ -73,7 +100,9 @@ fn timeout(timeout_ms: i32) -> Duration {
 }
 
 fn is_visible(ctx: &Context<impl Node>, condition: &DescribedCondition) -> bool {
-    condition.topics.iter().all(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
+    let shows_settings = table::find(&condition.name).is_some_and(|kind| kind.shows_settings);
+    (!shows_settings || ctx.permits(Operation::DescribeConfigs, Resource::Cluster))
+        && condition.topics.iter().all(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
         && condition.groups.iter().all(|name| ctx.permits(Operation::Describe, Resource::Group(name)))
 }
 
@@ -94,7 +123,10 @@ fn select(
         let omitted = count - listed.len();
         selected.extend(listed);
         if omitted > 0 {
-            let message = format!("{omitted} findings of node {node} are omitted, or need Describe on their topics");
+            let message = format!(
+                "{omitted} findings of node {node} are omitted, or need Describe on their topics and groups, or \
+                 DescribeConfigs on the cluster"
+            );
             selected.push(DescribedCondition { name, fails, message: message.into(), ..Default::default() });
         }
     }

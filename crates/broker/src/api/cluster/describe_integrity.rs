@@ -27,6 +27,7 @@ pub async fn handle(
     }
     if request.conditions_timeout_ms > 0 {
         response.has_conditions = true;
+        response.controllers = conditions::controllers(&ctx.state);
         response.conditions = conditions::describe(ctx, request.conditions_timeout_ms).await;
     } else {
         response.findings = super::findings::describe(ctx).await?;

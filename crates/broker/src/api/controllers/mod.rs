@@ -37,7 +37,7 @@ pub(super) static APIS: &[Api<ControllerNode>] = admin::with_forwarded![
     api!(reading ApiKey::DescribeCluster, 0..=2, describe_cluster::handle,
         needs Alter Cluster, asks [Describe Cluster]),
     api!(reading ApiKey::DescribeIntegrity, 0..=0, cluster::describe_integrity::handle_on_controller,
-        asks [Describe Cluster, Describe Topic, Describe Group]),
+        asks [Describe Cluster, DescribeConfigs Cluster, Describe Topic, Describe Group]),
 ];
 
 /// Dispatches the Kafka protocol requests that arrive on a controller listener to the handlers in `APIS`.

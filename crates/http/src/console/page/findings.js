@@ -70,7 +70,7 @@ const fails = ({ severity }) => TONES[severity] !== 'unknown';
  * @type {(quick: Report | null, full: Report | null, isCurrent: boolean) => Finding[]}
  */
 function combine(quick, full, isCurrent) {
-  const recent = quick?.findings.filter(finding => finding.condition !== 'stalled') ?? [];
+  const recent = quick?.findings.filter(finding => !['stalled', 'no-members'].includes(finding.condition)) ?? [];
   const all = isCurrent ? [...full?.findings ?? [], ...recent] : [...recent, ...full?.findings.filter(finding => !finding.isFromMetadata) ?? []];
   const distinct = all.filter((finding, index) => all.findIndex(other => other.condition === finding.condition) === index);
   return [...distinct.filter(fails), ...distinct.filter(finding => !fails(finding))];

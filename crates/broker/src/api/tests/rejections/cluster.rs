@@ -1,5 +1,7 @@
 //! Requests about the cluster and about settings, at brokers and at controllers.
 
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{NO_WORKERS, SETTING_IGNORED};
 use std::time::Instant;
 
 use raftsman_net::{Dispatcher, Peer};
@@ -10,7 +12,14 @@ use crate::api::controllers::{ControllerApis, ControllerNode};
 #[tokio::test]
 pub(super) async fn cluster() {
     let sole = coordinator();
+    let conditions = &sole.broker.state.config.conditions;
+    conditions.raise("", Condition::new(&NO_WORKERS, "queue").naming_topic(TOPIC).naming_group(GROUP));
+    conditions.raise("", Condition::new(&SETTING_IGNORED, "value"));
     table! { &sole.broker;
+        describe_integrity::DescribeIntegrityRequest 0 { conditions_timeout_ms: 60_000 }
+            [Describe T] => |r| r.conditions.iter().all(|it| it.message != "queue" && it.topics.is_empty());
+            [Describe G] => |r| r.conditions.iter().all(|it| it.message != "queue" && it.groups.is_empty());
+            [DescribeConfigs C] => |r| r.conditions.iter().all(|it| it.message != "value");
         alter_replica_log_dirs::AlterReplicaLogDirsRequest 2
             { dirs: [{ path: "/no/such/directory", topics: [{ name: TOPIC, partitions: vec![0] }] }] }
             [Alter C] => |r| r.results[0].partitions[0].error_code == 31;
