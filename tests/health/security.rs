@@ -114,6 +114,8 @@ fn an_expired_certificate_between_the_nodes() {
     oracle.launch();
     let_expire(&oracle, |lifetime| _ = renew(lifetime));
     oracle.expect(Risk, "certificate-expired");
+    oracle.restart(3, |_| ());
+    oracle.expect_with(Risk, "certificate-expired", &["fenced"]);
     renew(365 * DAY);
     oracle.expect_recovery();
 }
