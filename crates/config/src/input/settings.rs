@@ -162,17 +162,11 @@ impl Settings {
         }
     }
 
-    /// The warnings about keys that are probably meant to have an effect. Keys that only matter to Kafka, to a JVM or to
-    /// another image are left out.
-    pub fn mistakes(&self) -> Vec<Warning> {
-        let is_mistake = |warning: &Warning| match warning {
-            Warning::UnknownKey { similar, .. } => similar.is_some(),
-            Warning::OnlyRunning { .. } => true,
-            Warning::NoEffect { .. } | Warning::Assumed(_) => false,
-        };
+    /// The warnings about individual keys and values that are ignored.
+    pub(crate) fn ignored(&self) -> Vec<Warning> {
         let invalid =
             self.given.iter().filter_map(|(key, (value, from))| ignored_by_topics(in_file(key)?, value, from));
-        self.warnings().into_iter().filter(is_mistake).chain(invalid).collect()
+        self.warnings().into_iter().filter(|warning| warning.key().is_some()).chain(invalid).collect()
     }
 
     fn warnings(&self) -> Vec<Warning> {
@@ -192,7 +186,9 @@ impl Settings {
                     // A topic's `retention.ms` is a node's `log.retention.ms`.
                     let of_node = ConfigKey::of_node(&format!("log.{key}")).map(|known| known.name);
                     let of_node = of_node.filter(|name| TopicConfig::defaulted_by(name).is_some());
-                    let similar = ConfigKey::similar_to(&key).or(of_node);
+                    let of_topics = TopicConfig::key(&key).filter(|_| matches!(from, Source::File { .. }));
+                    let synonym = of_topics.and_then(|known| known.synonyms.first()).map(|synonym| synonym.name);
+                    let similar = ConfigKey::similar_to(&key).or(of_node).or(synonym);
                     warnings.push(Warning::UnknownKey { key, from, similar });
                 }
                 Some(known) if known.update == ConfigUpdate::OnlyRunning => {

@@ -26,4 +26,4 @@ pub(super) use tls::check_effect;
 pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub(crate) use upgrade::has_earlier_data;
 pub use upgrade::mark_restricted_binding;
-pub(super) use warnings::warnings;
+pub(super) use warnings::{is_of_known_listener, warnings};

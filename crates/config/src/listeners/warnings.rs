@@ -52,3 +52,9 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
     }
     warnings
 }
+
+/// Whether a per-listener key names a listener that this node has, or knows from other nodes.
+pub fn is_of_known_listener(key: &str, listeners: &ListenerMap) -> bool {
+    let is_named = |name: &str| listener::strip(key, name).is_some();
+    listeners.protocols.names().chain(HTTP_LISTENERS).any(is_named) || listeners.used().any(is_named)
+}

@@ -1,6 +1,7 @@
 mod beginners;
 mod containers;
 mod exposure;
+mod mistakes;
 mod security;
 mod tls;
 mod zookeeper_files;

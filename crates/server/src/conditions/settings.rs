@@ -62,7 +62,7 @@ impl StaticValues {
             let value = key.kind.canonical(&values.remove(name)?);
             is_compared.then(|| Given { key, value, from: from.clone() })
         });
-        StaticValues { node: config.node_id, mistakes: config.settings.mistakes(), given: given.collect() }
+        StaticValues { node: config.node_id, mistakes: config.mistakes(), given: given.collect() }
     }
 
     fn conditions(&self, image: &MetadataImage) -> Vec<Condition> {
@@ -185,10 +185,15 @@ mod tests {
 
     #[test]
     fn the_sample_files_have_no_mistakes() {
-        for file in ["config/server.properties", "deploy/config/server.properties"] {
+        for file in [
+            "config/server.properties",
+            "config/kraft/server.properties",
+            "deploy/config/server.properties",
+            "deploy/image/server.properties",
+        ] {
             let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
             let (config, _) = ServerConfig::load(Some(&path), &[], std::iter::empty()).unwrap();
-            assert_eq!(config.settings.mistakes(), []);
+            assert_eq!(config.mistakes(), []);
         }
     }
 }
