@@ -25,6 +25,8 @@ pub struct NetworkConfig {
     /// `max.connections.per.ip`. Further connections are closed. The default is half of
     /// `max_connections`.
     pub max_connections_per_ip: usize,
+    /// Whether `max.connections.per.ip` is not set, and so follows `max_connections`.
+    pub is_per_ip_limit_derived: bool,
     /// `max.connections.per.ip.overrides`, with resolved host names.
     pub max_connections_per_ip_overrides: HashMap<IpAddr, usize>,
     /// `max.connection.creation.rate`: the maximum number of connections accepted per second. Further clients wait in
@@ -78,6 +80,7 @@ impl Default for NetworkConfig {
             max_connections: MAX_CONNECTIONS,
             reserved_for_brokers: RESERVED_FOR_BROKERS,
             max_connections_per_ip: MAX_CONNECTIONS / 2,
+            is_per_ip_limit_derived: false,
             max_connections_per_ip_overrides: HashMap::new(),
             max_connection_creation_rate: i32::MAX as u32,
             listeners: HashMap::new(),

@@ -12,6 +12,7 @@
 //! Reading order: `stream`, `listener`, `dispatcher`, `threads::serve`, `connection`, `dial`,
 //! `exchange`, `liveness`.
 
+mod certificate_failures;
 mod clock;
 mod close;
 mod config;
@@ -43,6 +44,7 @@ mod tests;
 mod threads;
 pub mod tick;
 
+pub use certificate_failures::{CertificateFailure, CertificateFailures};
 pub use close::CloseReason;
 pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 pub use connection::BROKER_CLIENT_PREFIX;

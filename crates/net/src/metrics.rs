@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_types::Counter;
 
+use crate::certificate_failures::CertificateFailures;
 use crate::connection::byte_budget::ByteBudget;
 use crate::connection::receive_buffer::ReceiveBudget;
 use crate::dispatcher::Peer;
@@ -32,6 +33,7 @@ pub struct ListenerMetrics {
     pub failed_reauthentications: Counter,
     /// TLS handshakes that the client or the server rejected. Includes plaintext connections to a TLS port.
     pub failed_handshakes: Counter,
+    pub certificate_failures: CertificateFailures,
     of_previous_protocol: AtomicU64,
 }
 

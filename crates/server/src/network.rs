@@ -99,6 +99,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
             // Keeps a single address from using up all connections.
             false => max_connections.div_ceil(2),
         },
+        is_per_ip_limit_derived: !settings.is_given(node::MAX_CONNECTIONS_PER_IP),
         max_connections_per_ip_overrides: overrides(settings)?,
         max_connection_creation_rate: settings.number(node::MAX_CONNECTION_CREATION_RATE)?,
         listeners: limits_of_listeners(settings)?,

@@ -24,6 +24,25 @@ pub fn explain_io(error: &io::Error, side: Side) -> Option<String> {
     Some(explain(error.get_ref()?.downcast_ref()?, side))
 }
 
+/// Whether a handshake has failed because one side rejected the other's certificate. A missing certificate does not
+/// count, because probes have none.
+pub fn is_certificate_error(error: &io::Error) -> bool {
+    matches!(
+        error.get_ref().and_then(|error| error.downcast_ref()),
+        Some(
+            Error::InvalidCertificate(_)
+                | Error::AlertReceived(
+                    AlertDescription::BadCertificate
+                        | AlertDescription::CertificateExpired
+                        | AlertDescription::CertificateRevoked
+                        | AlertDescription::CertificateUnknown
+                        | AlertDescription::UnknownCA
+                        | AlertDescription::UnsupportedCertificate
+                )
+        )
+    )
+}
+
 /// A sentence in lower case and without a full stop.
 pub fn explain(error: &Error, side: Side) -> String {
     let text = match error {

@@ -32,7 +32,7 @@ mod validity;
 pub use authority::{CertificateAuthority, Issued, days_from_now};
 pub use client::ClientTls;
 pub use error::TlsError;
-pub use explain::{Side, explain, explain_io};
+pub use explain::{Side, explain, explain_io, is_certificate_error};
 pub use mapping::MappingRules;
 pub use rustls;
 pub use server::ServerTls;

@@ -19,6 +19,8 @@ pub struct Validity {
     pub expires_at: SystemTime,
     /// Whether this is the CA at the end of the chain. Nodes and Java ignore its dates, but OpenSSL does not.
     pub is_anchor: bool,
+    /// Whether peers may have a path without this certificate, as with a root that an older root has cross-signed.
+    pub may_be_unused: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +34,8 @@ pub enum ValidityState {
 impl Validity {
     pub(crate) fn of(certificate: &Certificate<'_>, is_anchor: bool) -> Validity {
         let subject = certificate.subject_name().replace(char::is_control, "?");
-        Validity { subject, begins_at: certificate.begins_at(), expires_at: certificate.expires_at(), is_anchor }
+        let (begins_at, expires_at) = (certificate.begins_at(), certificate.expires_at());
+        Validity { subject, begins_at, expires_at, is_anchor, may_be_unused: false }
     }
 
     pub fn state(&self, now: SystemTime) -> ValidityState {
@@ -75,10 +78,18 @@ pub(crate) fn of_path<'a>(chain: impl Iterator<Item = Certificate<'a>>, trust: O
         let issuers = trust.into_iter().flat_map(|trust| trust.issuers_of(&link)).filter(|it| it.has_issued(&link));
         if let Some(anchor) = issuers.map(|issuer| Validity::of(&issuer, true)).max_by_key(|it| it.expires_at) {
             path.push(anchor);
-            break;
+            return path;
         }
     }
+    mark_possibly_unused(&mut path);
     path
+}
+
+/// Without a trusted issuer, it is unknown where the peers' paths end. A cross-signed root looks like an intermediate
+/// CA, so the leaf's issuer counts as needed only if another intermediate CA follows it.
+fn mark_possibly_unused(path: &mut [Validity]) {
+    let needed = if path.get(2).is_some_and(|third| !third.is_anchor) { 2 } else { 1 };
+    path.iter_mut().skip(needed).for_each(|validity| validity.may_be_unused = true);
 }
 
 #[cfg(test)]
@@ -87,6 +98,26 @@ mod tests {
 
     use super::ValidityState::{Expired, ExpiresSoon, NotYetValid, Valid};
     use super::*;
+
+    fn link(is_anchor: bool) -> Validity {
+        Validity {
+            subject: String::new(),
+            begins_at: UNIX_EPOCH,
+            expires_at: UNIX_EPOCH,
+            is_anchor,
+            may_be_unused: false,
+        }
+    }
+
+    #[test]
+    fn a_certificate_that_may_be_a_cross_signed_root_is_not_needed() {
+        // `i` has another issuer, and `r` is self-issued.
+        for (chain, needed) in [("i", 1), ("ii", 1), ("ir", 1), ("iir", 1), ("iii", 2), ("iiiir", 2)] {
+            let mut path = Vec::from_iter(chain.chars().map(|kind| link(kind == 'r')));
+            mark_possibly_unused(&mut path);
+            assert_eq!(path.iter().filter(|it| !it.may_be_unused).count(), needed, "{chain}");
+        }
+    }
 
     #[test]
     fn the_notice_fits_the_lifetime() {
@@ -101,8 +132,7 @@ mod tests {
             (365 * DAY, 336 * DAY, ExpiresSoon),
             (25, 1, ExpiresSoon),
         ] {
-            let validity =
-                Validity { subject: String::new(), begins_at: at(1), expires_at: at(1 + lifetime), is_anchor: false };
+            let validity = Validity { begins_at: at(1), expires_at: at(1 + lifetime), ..link(false) };
             assert_eq!(validity.state(at(now)), expected, "{now} of {lifetime}");
         }
     }

@@ -11,7 +11,7 @@ kinds! {
         remedy: "Check the node's clock, and replace the certificate's file, which the node reloads automatically. \
                  Restart no node until then",
         page: "security/tls#rotate-a-certificate",
-        causes: &[&QUORUM_LOST, &BROKER_DOWN, &UNREACHABLE, &BROKEN_LINK, &UNRESPONSIVE],
+        causes: &[&QUORUM_LOST, &BROKER_DOWN, &UNREACHABLE, &BROKEN_LINK, &UNRESPONSIVE, &HANDSHAKES_FAILING],
         affects_peers: true,
     }
     CERTIFICATE_EXPIRING = Warning "certificate-expiring" "A certificate needs renewal" {
@@ -23,11 +23,15 @@ kinds! {
         remedy: "Correct the file or the setting. The node retries automatically, but may not start with that file",
         page: "security/tls#rotate-a-certificate",
     }
+    HANDSHAKES_FAILING = Warning "handshakes-failing" "TLS handshakes keep failing because of a certificate" {
+        remedy: "Check the certificate and truststore of the client at that address, and the dates of the CAs",
+        page: "security/tls#rotate-a-certificate",
+    }
     RESTART_LOCKOUT = Warning "restart-lockout" "A node's certificates would not work after a restart" {
         remedy: "Write the dynamic keystore and truststore into `server.properties`, and then restart the node",
         page: "security/tls#rotate-a-certificate",
     }
-    SIGNING_KEYS_MISSING = Critical "signing-keys-missing" "A node rejects all OAuth clients" {
+    SIGNING_KEYS_MISSING = Critical "signing-keys-missing" "A node lacks the signing keys of OAuth tokens" {
         line: Each("No signing keys"),
         remedy: "Check `sasl.oauthbearer.jwks.endpoint.url`, and that the node can reach and trusts the provider. \
                  Restart no other node until then",
@@ -49,7 +53,7 @@ kinds! {
         page: "client-budgets#make-room",
         alerts: &["RaftsmanClientBudgetFills", "RaftsmanClientBudgetLacksReserve", "RaftsmanPartitionBudgetFills"],
     }
-    CONNECTIONS_EXHAUSTED = Critical "connections-exhausted" "A node accepts no new clients" {
+    CONNECTIONS_EXHAUSTED = Critical "connections-exhausted" "A connection limit locks out clients" {
         line: Each("Connection limit reached"),
         remedy: "Stop the application that leaks connections, or raise the named limit",
         page: "limits#connections",
@@ -67,6 +71,13 @@ kinds! {
     NETWORK_MEMORY = Warning "network-memory" "Clients wait for request or response memory" {
         remedy: "Look for slow clients, or give the node more memory and raise the named setting",
         page: "limits#requests-and-memory",
+    }
+    REQUESTS_BLOCKED = Problem "requests-blocked" "Requests get no memory" {
+        line: Each("Requests blocked"),
+        remedy: "Stop the clients that send large requests slowly, or give the node more memory and raise the named \
+                 setting",
+        page: "limits#requests-and-memory",
+        causes: &[&NETWORK_MEMORY],
     }
     QUOTA_THROTTLING = Warning "quota-throttling" "A quota keeps throttling clients" {
         remedy: "Raise the quota with `kafka-configs`, unless the throttling is intended",

@@ -1,6 +1,9 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// Limits the total memory of the requests that are being received or handled on all connections.
@@ -14,6 +17,8 @@ pub struct ByteBudget {
     used: AtomicUsize,
     overdrawn: AtomicBool,
     freed: Arc<Notify>,
+    /// When each current [`MemoryWait`] began, by a number that grows with that time.
+    waits: Mutex<BTreeMap<u64, Instant>>,
 }
 
 impl ByteBudget {
@@ -23,6 +28,7 @@ impl ByteBudget {
             used: AtomicUsize::new(0),
             overdrawn: AtomicBool::new(false),
             freed: Arc::default(),
+            waits: Mutex::default(),
         })
     }
 
@@ -52,9 +58,33 @@ impl ByteBudget {
         &self.freed
     }
 
+    /// Records that a connection cannot read, until the result is dropped.
+    pub(crate) fn begin_wait(self: &Arc<Self>, now: Instant) -> MemoryWait {
+        let mut waits = self.waits.lock();
+        let number = waits.last_key_value().map_or(0, |(last, _)| last + 1);
+        waits.insert(number, now);
+        MemoryWait { budget: self.clone(), number }
+    }
+
+    pub(crate) fn longest_wait(&self, now: Instant) -> Option<Duration> {
+        self.waits.lock().first_key_value().map(|(_, began)| now.duration_since(*began))
+    }
+
     fn take(&self, bytes: usize) -> bool {
         let fits = |used: usize| used.checked_add(bytes).filter(|sum| *sum <= self.limit.load(Ordering::Relaxed));
         self.used.fetch_update(Ordering::AcqRel, Ordering::Relaxed, fits).is_ok()
+    }
+}
+
+/// A connection's uninterrupted wait for the [`ByteBudget`].
+pub(crate) struct MemoryWait {
+    budget: Arc<ByteBudget>,
+    number: u64,
+}
+
+impl Drop for MemoryWait {
+    fn drop(&mut self) {
+        self.budget.waits.lock().remove(&self.number);
     }
 }
 
@@ -153,5 +183,16 @@ mod tests {
         assert!(buffer.try_resize(10));
         let frame = buffer.split(30);
         assert_eq!((buffer.bytes(), frame.bytes(), budget.used()), (0, 30, 30));
+    }
+
+    #[test]
+    fn the_longest_wait_is_that_of_the_oldest_connection_that_still_waits() {
+        let (budget, start) = (ByteBudget::new(0), Instant::now());
+        let at = |seconds| start + Duration::from_secs(seconds);
+        for (wait, expected) in [(budget.begin_wait(at(0)), 30), (budget.begin_wait(at(25)), 5)] {
+            assert_eq!(budget.longest_wait(at(30)), Some(Duration::from_secs(expected)));
+            drop(wait);
+        }
+        assert_eq!(budget.longest_wait(at(30)), None);
     }
 }

@@ -22,7 +22,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
 
-use crate::connection::byte_budget::{ByteBudget, Charge};
+use crate::connection::byte_budget::{ByteBudget, Charge, MemoryWait};
 pub(crate) use crate::connection::end::End;
 use crate::connection::frame_reader::{FrameError, FrameReader};
 use crate::connection::identity::Identity;
@@ -103,6 +103,7 @@ pub(crate) struct Connection {
     timer: Pin<Box<Sleep>>,
     /// Wakes the connection when request memory is freed. Set only while the memory budget is exhausted.
     freed: Option<Pin<Box<OwnedNotified>>>,
+    memory_wait: Option<MemoryWait>,
     admission: Admission,
     opened: Instant,
     last_progress: Instant,
@@ -147,6 +148,7 @@ impl Connection {
             is_from_broker: false,
             timer: Box::pin(tokio::time::sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
+            memory_wait: None,
             admission,
             opened: now,
             last_progress: now,
@@ -355,7 +357,12 @@ impl Connection {
     }
 
     fn read(&mut self, cx: &mut Context<'_>, took_all_frames: bool) -> bool {
-        if !took_all_frames || !self.has_space() || !self.reserve(cx) {
+        let wants_bytes = took_all_frames && self.has_space();
+        let lacks_memory = wants_bytes && !self.reserve(cx);
+        if lacks_memory != self.memory_wait.is_some() {
+            self.memory_wait = lacks_memory.then(|| self.shared.budget.begin_wait(Instant::now().into_std()));
+        }
+        if !wants_bytes || lacks_memory {
             self.paused.get_or_insert_with(Instant::now);
             if let Some(until) = self.pipeline.muted_until() {
                 self.receive_buffer.on_muted(until);

@@ -65,13 +65,24 @@ impl ListenerLimiter {
 /// How many connections one address may have.
 struct PerIp {
     limit: usize,
+    is_derived: bool,
     overrides: HashMap<IpAddr, usize>,
 }
 
 impl PerIp {
     fn of(config: &NetworkConfig) -> PerIp {
         let overrides = config.max_connections_per_ip_overrides.clone();
-        PerIp { limit: config.max_connections_per_ip, overrides }
+        PerIp { limit: config.max_connections_per_ip, is_derived: config.is_per_ip_limit_derived, overrides }
+    }
+
+    /// The number of connections that `address` may have, and the limit that sets this number.
+    fn limit_of(&self, address: IpAddr) -> (usize, ConnectionLimit) {
+        let (limit, source) = match self.overrides.get(&address.to_canonical()) {
+            Some(limit) => (*limit, ConnectionLimit::AddressOverride),
+            None if self.is_derived => (self.limit, ConnectionLimit::DerivedPerAddress),
+            None => (self.limit, ConnectionLimit::PerAddress),
+        };
+        (limit, if limit == 0 { ConnectionLimit::BannedAddress } else { source })
     }
 }
 
@@ -184,14 +195,10 @@ impl ConnectionLimits {
         if let Some(reached) = permit.reserved_because {
             return self.in_reserved_slot(address, permit).ok_or(reached);
         }
-        let limit = {
-            let per_ip = self.per_ip.read();
-            per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
-        };
+        let (limit, reached) = self.per_ip.read().limit_of(address);
         if let Some(of_address) = self.all.count(address, limit) {
             return Ok(ConnectionPermit { _counted: Box::new((permit.slots, of_address)), reserved_because: None });
         }
-        let reached = if limit == 0 { ConnectionLimit::BannedAddress } else { ConnectionLimit::PerAddress };
         with_brokers.then(|| self.admit_broker(address, reached)).flatten().ok_or(reached)
     }
 

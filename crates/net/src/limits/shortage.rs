@@ -25,6 +25,10 @@ pub enum ConnectionLimit {
     CreationRate,
     /// `max.connections.per.ip`.
     PerAddress,
+    /// The default of `max.connections.per.ip`, which is half of `max.connections`.
+    DerivedPerAddress,
+    /// The address's entry in `max.connections.per.ip.overrides`.
+    AddressOverride,
     /// `max.connections.per.ip` is 0 for the address, so the operator wants it rejected.
     BannedAddress,
     /// The quota `connection_creation_rate`.

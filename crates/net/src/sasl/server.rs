@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftsman_sasl::{
     AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, Rejection, ScramUsers, ServerAuthenticator,
@@ -198,6 +198,7 @@ impl SaslServer {
         let attempt = Attempt { listener, address: from, mechanism: Mechanism::OauthBearer.name() };
         let with_groups = |has: bool| servers.iter().filter(move |server| server.has_groups_claim() == has);
         let mut failure: Option<(&Arc<SaslServer>, Rejection)> = None;
+        let mut lacking_key = Vec::new();
         for server in with_groups(true).chain(with_groups(false)) {
             let Some(rules) = server.signed_token_rules() else { continue };
             if server.awaits_keys() {
@@ -211,6 +212,7 @@ impl SaslServer {
                 }
                 Err(bad) => bad,
             };
+            lacking_key.extend(server.keys.as_ref().filter(|_| bad.is_key_unknown));
             // Only a listener that could verify the signature knows the name, and its reason is the most useful.
             if failure.is_none() || bad.is_final || bad.rejection.name.is_some() {
                 failure = Some((server, bad.rejection));
@@ -219,6 +221,8 @@ impl SaslServer {
                 break;
             }
         }
+        // Not earlier, because the token may be from another listener's provider.
+        lacking_key.iter().for_each(|keys| keys.record_unknown_key(Instant::now()));
         if let Some((server, rejection)) = failure {
             server.log.log_failure(attempt, rejection.name.as_deref(), &rejection.reason);
         }
@@ -296,7 +300,7 @@ impl SaslServer {
 
     /// Why the last attempt to fetch the signing keys has not succeeded.
     pub fn key_failure(&self) -> Option<KeyFailure> {
-        self.keys.as_ref()?.failure()
+        self.keys.as_ref()?.failure(Instant::now())
     }
 
     pub(super) fn step(&self, auth: ServerAuthenticator, message: &[u8]) -> ServerStep {
@@ -304,6 +308,7 @@ impl SaslServer {
         let context = AuthContext { credentials: self.credentials(), keys: &keys, now: wall_time() };
         let step = auth.step(message, &self.verifier, context, &mut rand::rng());
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
+            keys.record_unknown_key(Instant::now());
             keys.refetch();
         }
         match step {

@@ -10,6 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::dial::{Provider, ProviderError};
 use crate::runtime::{block_on, current_thread};
+use crate::streak::Streak;
 
 /// The minimum time between two fetches of the signing keys, and the backoff after a failed fetch. The limit is needed
 /// because anyone can trigger a fetch by sending a token signed with an unknown key.
@@ -42,6 +43,8 @@ pub struct KeyFailure {
     /// Whether the first fetch is still running.
     pub is_pending: bool,
     pub since: Instant,
+    /// Whether tokens keep being rejected because their key is not among the cached ones.
+    pub rejects_tokens: bool,
 }
 
 type SharedFailure = Arc<Mutex<Option<KeyFailure>>>;
@@ -51,6 +54,7 @@ pub(super) struct SigningKeys {
     current: watch::Receiver<Option<Arc<KeySet>>>,
     refetch: mpsc::Sender<()>,
     failure: SharedFailure,
+    unknown_keys: Mutex<Option<Streak>>,
 }
 
 impl SigningKeys {
@@ -65,7 +69,12 @@ impl SigningKeys {
             first => first.transpose()?,
         };
         let error = format!("{}: no response yet", source.provider);
-        let failure = first.is_none().then(|| KeyFailure { error, is_pending: true, since: Instant::now() });
+        let failure = first.is_none().then(|| KeyFailure {
+            error,
+            is_pending: true,
+            since: Instant::now(),
+            rejects_tokens: false,
+        });
         let failure = Arc::new(Mutex::new(failure));
         let shared = failure.clone();
         let (publish, current) = watch::channel(first);
@@ -76,11 +85,17 @@ impl SigningKeys {
                 Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
             });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
-        Ok(SigningKeys { current, refetch, failure })
+        Ok(SigningKeys { current, refetch, failure, unknown_keys: Mutex::default() })
     }
 
-    pub fn failure(&self) -> Option<KeyFailure> {
-        self.failure.lock().clone()
+    pub fn failure(&self, now: Instant) -> Option<KeyFailure> {
+        let rejects_tokens = self.unknown_keys.lock().is_some_and(|streak| streak.lasting(now).is_some());
+        Some(KeyFailure { rejects_tokens, ..self.failure.lock().clone()? })
+    }
+
+    /// Records that a client was rejected because its token's key is unknown.
+    pub fn record_unknown_key(&self, now: Instant) {
+        self.unknown_keys.lock().get_or_insert(Streak::new(now)).record(now);
     }
 
     pub fn current(&self) -> Option<Arc<KeySet>> {
@@ -112,7 +127,7 @@ impl KeySource {
             let fetched = self.fetch().await;
             let since = failure.lock().as_ref().map_or_else(Instant::now, |earlier| earlier.since);
             let error = fetched.as_ref().err().map(ToString::to_string);
-            *failure.lock() = error.map(|error| KeyFailure { error, is_pending: false, since });
+            *failure.lock() = error.map(|error| KeyFailure { error, is_pending: false, since, rejects_tokens: false });
             wait = match fetched {
                 Ok(keys) => {
                     if publish.send_replace(Some(keys.clone())) != Some(keys) {
@@ -130,6 +145,28 @@ impl KeySource {
                 }
             };
             sleep(pause).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_rejects_tokens_only_while_unknown_keys_keep_arriving() {
+        let since = Instant::now();
+        let at = |seconds| since + Duration::from_secs(seconds);
+        let failure = KeyFailure { error: String::new(), is_pending: false, since, rejects_tokens: false };
+        let keys = SigningKeys {
+            current: watch::channel(None).1,
+            refetch: mpsc::channel(1).0,
+            failure: Arc::new(Mutex::new(Some(failure))),
+            unknown_keys: Mutex::default(),
+        };
+        for (now, expected) in [(0, false), (10, false), (20, true), (60, false)] {
+            keys.record_unknown_key(at(now));
+            assert_eq!(keys.failure(at(now)).unwrap().rejects_tokens, expected, "{now}");
         }
     }
 }

@@ -3,12 +3,13 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use raftsman_tls::{ClientTls, ServerTls, Side, explain_io};
+use raftsman_tls::{ClientTls, ServerTls, Side, explain_io, is_certificate_error};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use super::socket::Socket;
+use crate::certificate_failures::CertificateRejected;
 use crate::log_rate::log_failed_dial;
 
 /// The first two bytes of a TLS connection: the type of a handshake record, and the major version.
@@ -52,7 +53,12 @@ impl Encrypted {
             Ok(accepted) => Ok(Encrypted::new(accepted.into())),
             Err((error, socket)) => {
                 linger(socket).await;
-                Err(explain_io(&error, Side::Server).map_or(error, rejection))
+                Err(match explain_io(&error, Side::Server) {
+                    Some(why) if is_certificate_error(&error) => {
+                        io::Error::new(ErrorKind::PermissionDenied, CertificateRejected(why))
+                    }
+                    why => why.map_or(error, rejection),
+                })
             }
         }
     }

@@ -127,6 +127,27 @@ fn missing_foreign_and_expired_certificates_are_rejected_by_name() {
 }
 
 #[test]
+fn rejected_certificates_are_recorded_and_probes_are_not() {
+    let (keys, others) = (Keys::new("ours"), Keys::new("others"));
+    let net = serve_secured(config(), None, keys.listener("required"));
+    let reason_after = |failures: u64| {
+        let listeners = || net.threads.metrics().listeners();
+        eventually("they are counted", || listeners().iter().any(|(_, it)| it.failed_handshakes.get() == failures));
+        listeners()[0].1.certificate_failures.latest_reason()
+    };
+    drop(net.connect());
+    net.connect().write_all(b"GET / HTTP/1.0\r\n\r\n").unwrap();
+    net.principal(&keys.client(None, None)).unwrap_err();
+    assert_eq!(reason_after(2), None);
+    net.principal(&keys.client(Some(&others.issue("eve")), None)).unwrap_err();
+    net.principal(&others.client(None, None)).unwrap_err();
+    assert!(reason_after(4).is_some());
+    let ago = |minutes: u64| SystemTime::now() - Duration::from_secs(60 * minutes);
+    net.principal(&keys.client(Some(&keys.0.issue("old", &[], ago(30)..ago(20)).unwrap()), None)).unwrap_err();
+    assert!(reason_after(5).unwrap().contains("has expired"));
+}
+
+#[test]
 fn a_client_with_the_wrong_protocol_learns_which_it_is() {
     let keys = Keys::new("ours");
     let (closed, open) = (serve_secured(config(), None, keys.listener("none")), super::serve(config()));

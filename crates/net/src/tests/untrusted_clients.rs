@@ -196,12 +196,17 @@ fn the_limit_that_keeps_a_client_out_is_recorded() {
     let rejects = LimitEffect::Rejects([127, 0, 0, 1].into());
     let full = NetworkConfig { max_connections: 0, ..config() };
     let per_ip = |max_connections_per_ip| NetworkConfig { max_connections_per_ip, ..config() };
+    let derived = NetworkConfig { is_per_ip_limit_derived: true, ..per_ip(1) };
+    let overridden =
+        NetworkConfig { max_connections_per_ip_overrides: [([127, 0, 0, 1].into(), 1)].into(), ..config() };
     let paused = NetworkConfig { max_connection_creation_rate: 0, ..config() };
     for (net, limit, effect) in [
         (serve(full.clone()), ConnectionLimit::Total, LimitEffect::LocksOut),
         (with_grpc(full), ConnectionLimit::Total, LimitEffect::LocksOut),
         (serve(per_ip(0)), ConnectionLimit::BannedAddress, rejects),
         (with_grpc(per_ip(1)), ConnectionLimit::PerAddress, rejects),
+        (serve(derived), ConnectionLimit::DerivedPerAddress, rejects),
+        (serve(overridden), ConnectionLimit::AddressOverride, rejects),
         (serve(paused), ConnectionLimit::CreationRate, LimitEffect::Delays),
     ] {
         let (_first, mut second) = (net.connect(), net.connect());
@@ -209,4 +214,18 @@ fn the_limit_that_keeps_a_client_out_is_recorded() {
         let _ = second.write_all(&request(b'e', 1));
         eventually(&format!("{limit:?}"), || net.threads.limits().shortages.has_recorded(limit, effect));
     }
+}
+
+#[test]
+fn a_wait_for_request_memory_is_recorded_until_it_ends() {
+    let net = serve(NetworkConfig { queued_max_bytes: 1 << 10, ..config() });
+    let mut overdraft = net.budget.charge();
+    assert!(overdraft.try_resize(2 << 10));
+    let mut client = net.connect();
+    client.write_all(&(20i32 << 10).to_be_bytes()).unwrap();
+    client.write_all(&[b'e'; 20 << 10]).unwrap();
+    eventually("the request waits", || net.threads.longest_memory_wait().is_some());
+    drop(overdraft);
+    assert_eq!(response(&mut client)[0], b'e');
+    assert_eq!(net.threads.longest_memory_wait(), None);
 }

@@ -117,6 +117,11 @@ impl NetworkThreads {
         self.shared.budget.is_spent()
     }
 
+    /// The longest time for which a connection has now been unable to read, for lack of request memory.
+    pub fn longest_memory_wait(&self) -> Option<Duration> {
+        self.shared.budget.longest_wait(Instant::now())
+    }
+
     pub(crate) fn dispatcher(&self) -> &dyn Dispatcher {
         &*self.shared.dispatcher
     }

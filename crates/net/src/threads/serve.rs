@@ -3,9 +3,11 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Instant;
 
 use raftsman_types::{Caller, Principal};
 
+use crate::certificate_failures::CertificateRejected;
 use crate::connection::frame_reader::FrameError;
 use crate::connection::grpc::{GrpcService, serve_grpc};
 use crate::connection::identity::Identity;
@@ -176,7 +178,8 @@ async fn begin(
                 let user = if names_user { stream.certified_user(&tls)? } else { None };
                 Ok((stream, user))
             });
-            let (encrypted, user) = handshake.await.map_err(|error| failed_handshake(error, &listener.metrics))?;
+            let (encrypted, user) =
+                handshake.await.map_err(|error| failed_handshake(error, peer, &listener.metrics))?;
             stream = encrypted;
             principal = user.map_or(principal, |name| Principal::User(name.into()));
         }
@@ -200,9 +203,12 @@ async fn begin(
     Ok((stream, identity))
 }
 
-fn failed_handshake(error: io::Error, metrics: &ListenerMetrics) -> End {
+fn failed_handshake(error: io::Error, peer: &Peer, metrics: &ListenerMetrics) -> End {
     if error.kind() != io::ErrorKind::PermissionDenied {
         return End::Io(error);
+    }
+    if let Some(CertificateRejected(reason)) = error.get_ref().and_then(|error| error.downcast_ref()) {
+        metrics.certificate_failures.record(Instant::now(), peer.address.ip(), reason);
     }
     metrics.failed_handshakes.add(1);
     End::Handshake(error)

@@ -7,6 +7,9 @@ use raftsman_conditions::Condition;
 use raftsman_conditions::table::{CERTIFICATE_EXPIRED, CERTIFICATE_EXPIRING};
 use raftsman_net::{Validity, ValidityState};
 
+const REMEDY_IF_UNUSED: &str = "Renew that CA certificate in the keystore's chain, or remove it if clients trust a \
+                                newer root. The node reloads the file automatically";
+
 /// Who depends on a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Peers {
@@ -36,11 +39,13 @@ pub(crate) fn conditions(node: i32, uses: &[CertificateUse], now: SystemTime) ->
             Peers::Nodes => !validity.is_anchor,
             Peers::Optional => false,
         };
-        let fails = validity.state(now) != ValidityState::ExpiresSoon && uses.iter().any(is_rejected);
+        let is_invalid = validity.state(now) != ValidityState::ExpiresSoon;
+        let fails = is_invalid && !validity.may_be_unused && uses.iter().any(is_rejected);
         let names = Vec::from_iter(uses.iter().map(|used| used.name.as_str())).join(", ");
         let message = format!("{validity} of node {node} {problem} ({names})");
         let condition = Condition::new(if fails { &CERTIFICATE_EXPIRED } else { &CERTIFICATE_EXPIRING }, message);
-        Some(Condition { age: now.duration_since(validity.expires_at).ok(), ..condition })
+        let remedy = validity.may_be_unused.then(|| REMEDY_IF_UNUSED.to_owned());
+        Some(Condition { age: now.duration_since(validity.expires_at).ok(), remedy, ..condition })
     });
     conditions.collect()
 }
@@ -51,9 +56,25 @@ mod tests {
 
     use super::*;
 
+    fn day(day: u64) -> SystemTime {
+        UNIX_EPOCH + Duration::from_secs(day * 86_400)
+    }
+
+    fn for_a_year() -> Validity {
+        let subject = "CN=a".to_owned();
+        Validity { subject, begins_at: day(1), expires_at: day(366), is_anchor: false, may_be_unused: false }
+    }
+
+    #[test]
+    fn an_expired_certificate_that_clients_may_not_need_only_warns() {
+        let path = vec![Validity { may_be_unused: true, ..for_a_year() }];
+        let found =
+            conditions(1, &[CertificateUse { name: String::new(), peers: Peers::Applications, path }], day(370));
+        assert_eq!(found[0].kind, &CERTIFICATE_EXPIRING);
+    }
+
     #[test]
     fn a_certificate_fails_only_when_and_where_peers_reject_it() {
-        let day = |day: u64| UNIX_EPOCH + Duration::from_secs(day * 86_400);
         for (peers, is_anchor, now, expected) in [
             (&[Peers::Applications][..], false, 100, None),
             (&[Peers::Applications], false, 360, Some(&CERTIFICATE_EXPIRING)),
@@ -63,7 +84,7 @@ mod tests {
             (&[Peers::Nodes], true, 370, Some(&CERTIFICATE_EXPIRING)),
             (&[Peers::Applications], true, 370, Some(&CERTIFICATE_EXPIRED)),
         ] {
-            let validity = Validity { subject: "CN=a".to_owned(), begins_at: day(1), expires_at: day(366), is_anchor };
+            let validity = Validity { is_anchor, ..for_a_year() };
             let used =
                 |peers: &Peers| CertificateUse { name: String::new(), peers: *peers, path: vec![validity.clone()] };
             let found = conditions(1, &Vec::from_iter(peers.iter().map(used)), day(now));

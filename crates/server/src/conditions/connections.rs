@@ -1,19 +1,20 @@
 //! Connection limits that are reached, or nearly.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_conditions::table::{CONNECTIONS_EXHAUSTED, CONNECTIONS_FILLING, CONNECTIONS_LIMITED};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_net::{ConnectionLimit, ConnectionUsage, LimitEffect, NetworkThreads, Shortage};
 
 const FILLING_PERCENT: usize = 90;
-/// Fewer addresses at `max.connections.per.ip` are probably misbehaving clients, from which the limit protects the rest.
-/// If this many have reached it, it is too low for ordinary applications.
-const MIN_LOCKED_OUT_ADDRESSES: usize = 3;
+/// How long an address may be rejected before it counts as locked out. A health check's own attempts end sooner.
+const MAX_REJECTION: Duration = Duration::from_secs(20);
 const MAX_NAMED_ADDRESSES: usize = 5;
 
 pub(crate) fn watch(conditions: &NodeConditions, node: i32, threads: &Arc<NetworkThreads>) {
     conditions.watch(threads, move |threads| judge(node, &threads.shortages(), &threads.connection_usage()));
+    conditions.watch(threads, move |threads| super::handshakes::conditions(node, threads.metrics()));
 }
 
 pub(crate) fn of_accept_errors(node: i32) -> Option<Condition> {
@@ -48,10 +49,13 @@ fn of_limit(node: i32, shortages: &[Shortage]) -> Option<Condition> {
         (named, []) => format!("rejects connections from {}", named.join(", ")),
         (named, others) => format!("rejects connections from {} and {} more", named.join(", "), others.len()),
     };
-    let fails = locks_out || (*limit == ConnectionLimit::PerAddress && addresses.len() >= MIN_LOCKED_OUT_ADDRESSES);
+    let age = shortages.iter().map(|shortage| shortage.age).max()?;
+    // The other limits that reject an address are what the operator has chosen for it.
+    let is_general = matches!(limit, ConnectionLimit::PerAddress | ConnectionLimit::DerivedPerAddress);
+    let fails = locks_out || (is_general && age >= MAX_REJECTION);
     let message = format!("listener {listener} of node {node} {effect}, because of {}", describe(*limit, listener));
     let condition = Condition::new(if fails { &CONNECTIONS_EXHAUSTED } else { &CONNECTIONS_LIMITED }, message);
-    Some(condition.aged(shortages.iter().map(|shortage| shortage.age).max()?))
+    Some(condition.aged(age))
 }
 
 fn filling(node: i32, ConnectionUsage { listener, open, limit }: &ConnectionUsage) -> Option<Condition> {
@@ -74,6 +78,11 @@ fn describe(limit: ConnectionLimit, listener: &str) -> String {
         ConnectionLimit::Total => "max.connections, which is at most half of the limit of open files",
         ConnectionLimit::CreationRate => "max.connection.creation.rate",
         ConnectionLimit::PerAddress => "max.connections.per.ip",
+        ConnectionLimit::DerivedPerAddress => {
+            "max.connections, of which one address may use half unless max.connections.per.ip is set. It is at most \
+             half of the limit of open files"
+        }
+        ConnectionLimit::AddressOverride => "max.connections.per.ip.overrides",
         ConnectionLimit::BannedAddress => "a max.connections.per.ip of 0",
         ConnectionLimit::AddressRate => "the quota connection_creation_rate",
         ConnectionLimit::Controller => "its max.connections, or its share of the limit of open files",
@@ -83,29 +92,38 @@ fn describe(limit: ConnectionLimit, listener: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use raftsman_net::ConnectionLimit::{BannedAddress, CreationRate, PerAddress, Total};
+    use raftsman_net::ConnectionLimit::{
+        AddressOverride, BannedAddress, CreationRate, DerivedPerAddress, PerAddress, Total,
+    };
     use raftsman_net::LimitEffect::{Delays, LocksOut, Rejects};
 
     use super::*;
 
     #[test]
-    fn a_lockout_fails_and_a_limited_address_only_warns() {
+    fn a_lockout_fails_unless_the_operator_has_limited_that_address() {
         let addresses = |count| Vec::from_iter((0..count).map(|last| Rejects([192, 0, 2, last].into())));
         for (limit, effects, open, expected) in [
             (Total, vec![], 89, None),
             (Total, vec![], 90, Some(&CONNECTIONS_FILLING)),
             (Total, vec![Delays, LocksOut], 100, Some(&CONNECTIONS_EXHAUSTED)),
             (CreationRate, vec![Delays], 0, Some(&CONNECTIONS_LIMITED)),
-            (PerAddress, addresses(2), 0, Some(&CONNECTIONS_LIMITED)),
-            (PerAddress, addresses(3), 0, Some(&CONNECTIONS_EXHAUSTED)),
+            (PerAddress, addresses(1), 0, Some(&CONNECTIONS_EXHAUSTED)),
+            (DerivedPerAddress, addresses(1), 0, Some(&CONNECTIONS_EXHAUSTED)),
+            (AddressOverride, addresses(3), 0, Some(&CONNECTIONS_LIMITED)),
             (BannedAddress, addresses(9), 0, Some(&CONNECTIONS_LIMITED)),
         ] {
-            let shortage = |effect| Shortage { listener: "A".into(), limit, effect, age: Duration::ZERO };
+            let shortage = |effect| Shortage { listener: "A".into(), limit, effect, age: MAX_REJECTION };
             let shortages = Vec::from_iter(effects.into_iter().map(shortage));
             let found = judge(1, &shortages, &[ConnectionUsage { listener: None, open, limit: 100 }]);
             assert_eq!(Vec::from_iter(found.iter().map(|it| it.kind)), Vec::from_iter(expected), "{shortages:?}");
         }
+    }
+
+    #[test]
+    fn a_short_rejection_warns_and_names_the_setting_to_raise() {
+        let (effect, age) = (Rejects([192, 0, 2, 1].into()), MAX_REJECTION - Duration::from_secs(1));
+        let found = of_limit(1, &[Shortage { listener: "A".into(), limit: DerivedPerAddress, effect, age }]).unwrap();
+        assert_eq!(found.kind, &CONNECTIONS_LIMITED);
+        assert!(found.message.contains("192.0.2.1, because of max.connections, "), "{}", found.message);
     }
 }

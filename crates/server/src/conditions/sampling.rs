@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftsman_broker::BrokerHandle;
-use raftsman_conditions::table::{NETWORK_MEMORY, NOT_VOTING, PANIC, TASK_FAILING, TOO_FEW_BROKERS};
+use raftsman_conditions::table::{NETWORK_MEMORY, NOT_VOTING, PANIC, REQUESTS_BLOCKED, TASK_FAILING, TOO_FEW_BROKERS};
 use raftsman_conditions::{Condition, Kind, NodeConditions};
 use raftsman_controller::ControllerMetrics;
 use raftsman_http::HttpThread;
@@ -62,6 +62,18 @@ impl Sampler<'_> {
         ] {
             let message = is_exhausted.then(|| format!("{setting} stays exhausted on broker {}", self.node));
             self.report(&NETWORK_MEMORY, setting, GRACE, message);
+        }
+        let wait = broker.network_threads().and_then(|threads| threads.longest_memory_wait());
+        match wait.filter(|wait| *wait >= GRACE) {
+            Some(wait) => {
+                let message = format!(
+                    "broker {} cannot read requests, because {} is exhausted",
+                    self.node,
+                    node::QUEUED_MAX_REQUEST_BYTES
+                );
+                self.conditions.raise("", Condition::new(&REQUESTS_BLOCKED, message).aged(wait));
+            }
+            None => self.conditions.clear(&REQUESTS_BLOCKED, ""),
         }
     }
 

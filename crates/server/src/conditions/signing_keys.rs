@@ -24,9 +24,13 @@ pub(crate) fn watch(conditions: &NodeConditions, node: i32, listeners: &BTreeMap
 }
 
 fn condition(subject: &str, failure: &KeyFailure, has_keys: bool, now: Instant) -> Option<Condition> {
-    let KeyFailure { error, is_pending, since } = failure;
+    let KeyFailure { error, is_pending, since, rejects_tokens } = failure;
     let age = now.duration_since(*since);
-    let condition = if has_keys {
+    let condition = if has_keys && *rejects_tokens {
+        let message =
+            || format!("{subject} rejects OAuth tokens with a new signing key, which it cannot fetch from {error}");
+        (age >= MAX_STALE).then(|| Condition::new(&SIGNING_KEYS_MISSING, message()))
+    } else if has_keys {
         let message = || format!("{subject} cannot refresh its OAuth signing keys (JWKS) from {error}");
         (age >= MAX_STALE).then(|| Condition::new(&SIGNING_KEYS_STALE, message()))
     } else {
@@ -42,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_fetch_fails_the_check_only_without_cached_keys() {
+    fn a_failed_fetch_only_warns_while_the_cached_keys_suffice() {
         let since = Instant::now();
         for (has_keys, is_pending, seconds, expected) in [
             (false, true, 1, None),
@@ -51,9 +55,17 @@ mod tests {
             (true, false, 11, None),
             (true, false, 3600, Some(&SIGNING_KEYS_STALE)),
         ] {
-            let failure = KeyFailure { error: String::new(), is_pending, since };
+            let failure = KeyFailure { error: String::new(), is_pending, since, rejects_tokens: false };
             let found = condition("", &failure, has_keys, since + Duration::from_secs(seconds));
             assert_eq!(found.map(|it| it.kind), expected, "{has_keys} {is_pending} {seconds}");
         }
+    }
+
+    #[test]
+    fn a_rotated_key_that_cannot_be_fetched_fails_the_check() {
+        let failure =
+            KeyFailure { error: String::new(), is_pending: false, since: Instant::now(), rejects_tokens: true };
+        let kind_after = |age| condition("", &failure, true, failure.since + age).map(|it| it.kind);
+        assert_eq!([Duration::ZERO, MAX_STALE].map(kind_after), [None, Some(&SIGNING_KEYS_MISSING)]);
     }
 }

@@ -172,3 +172,15 @@ fn the_validities_include_the_issuing_ca_and_no_other() {
     let names = Vec::from_iter(tls.validities().iter().map(ToString::to_string));
     assert_eq!(names, ["the certificate CN=node", "the CA certificate CN=issuing"]);
 }
+
+#[test]
+fn only_the_truststore_shows_that_a_served_ca_is_needed() {
+    let authority = CertificateAuthority::create("issuing", days_from_now(9)).unwrap();
+    let issued = authority.issue("node", &["localhost"], days_from_now(1)).unwrap();
+    let key = format!("keystore.key={}", issued.key_pem);
+    let chain = format!("keystore.certificate.chain={}{}", issued.certificate_pem, authority.certificate_pem());
+    let trust = format!("truststore.certificates={}", authority.certificate_pem());
+    let unused = |lines: &[&str]| Vec::from_iter(server(lines).validities().iter().map(|it| it.may_be_unused));
+    assert_eq!(unused(&[&key, &chain]), [false, true]);
+    assert_eq!(unused(&[&key, &chain, &trust]), [false, false]);
+}
