@@ -73,13 +73,12 @@ impl Incident {
         }
     }
 
-    /// The event and its cause, if the node warns of this incident for a while.
-    pub fn trouble(&self) -> Option<(Trouble, &'static str)> {
+    /// The event, if the node warns of this incident for a while.
+    pub fn trouble(&self) -> Option<Trouble> {
         match self {
-            Incident::Truncated { committed: true, .. } => Some((Trouble::RecordsDropped, "")),
-            Incident::RemoteGap => Some((Trouble::RemoteGap, "")),
-            Incident::Lost => Some((Trouble::ReplicaLost, "")),
-            Incident::SetAside(reason) => Some((Trouble::SetAside, reason)),
+            Incident::Truncated { committed: true, .. } => Some(Trouble::RecordsDropped),
+            Incident::RemoteGap => Some(Trouble::RemoteGap),
+            Incident::Lost => Some(Trouble::ReplicaLost),
             _ => None,
         }
     }

@@ -1,10 +1,10 @@
 //! Failures and events that leave no trace in a replica's state. `conditions` reports them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, TopicPartition};
 
 /// An operation that is retried often counts as failing for this long after its last failure.
 const RETRY_GAP: Duration = Duration::from_secs(10);
@@ -25,12 +25,16 @@ pub(crate) enum Trouble {
     /// The copier is running, which is a problem only if it takes long.
     Copying,
     PurgeFailed,
+    /// Recorded at each retry, until the files are gone.
     RemovalFailed,
     MoveFailed,
+    /// This broker has won an unclean election.
+    ElectedUncleanly,
     RecordsDropped,
     RemoteGap,
     ReplicaLost,
-    SetAside,
+    /// Replicas were renamed for this reason.
+    SetAside(&'static str),
 }
 
 impl Trouble {
@@ -41,13 +45,13 @@ impl Trouble {
                 RETRY_GAP
             }
             Trouble::Copying => 24 * 365 * LOSS_DURATION,
-            Trouble::RecordsDropped | Trouble::RemoteGap => LOSS_DURATION,
+            Trouble::ElectedUncleanly | Trouble::RecordsDropped | Trouble::RemoteGap => LOSS_DURATION,
             Trouble::CopyFailed
             | Trouble::PurgeFailed
             | Trouble::RemovalFailed
             | Trouble::MoveFailed
             | Trouble::ReplicaLost
-            | Trouble::SetAside => EVENT_DURATION,
+            | Trouble::SetAside(_) => EVENT_DURATION,
         }
     }
 }
@@ -60,6 +64,8 @@ pub(crate) struct Streak {
     until: MonotonicTime,
     /// The cause of the last occurrence.
     pub detail: String,
+    /// The affected partitions, if they may be missing from the metadata.
+    pub names: BTreeSet<TopicPartition>,
 }
 
 /// The streaks of one trouble, for a partition or for the whole broker.
@@ -89,13 +95,21 @@ impl Troubles {
     ) {
         let now = attempt.end;
         let mut state = self.0.lock();
-        let earlier = state.streaks.get(&(trouble, at)).filter(|earlier| attempt.start < earlier.until);
-        let since = earlier.map_or(attempt.start, |earlier| earlier.since);
+        let earlier = state.streaks.remove(&(trouble, at)).filter(|earlier| attempt.start < earlier.until);
+        let (since, names) = earlier.map_or((attempt.start, BTreeSet::new()), |it| (it.since, it.names));
         let until = now + trouble.duration() + now.since(attempt.start);
-        state.streaks.insert((trouble, at), Streak { since, last: now, until, detail });
+        state.streaks.insert((trouble, at), Streak { since, last: now, until, detail, names });
         if now.since(state.pruned_at) >= PRUNE_INTERVAL {
             state.pruned_at = now;
             state.streaks.retain(|_, streak| now < streak.until);
+        }
+    }
+
+    /// Records a trouble of the whole broker, and adds `name` to the affected partitions.
+    pub fn record_named(&self, now: MonotonicTime, trouble: Trouble, name: Option<TopicPartition>) {
+        self.record(now, trouble, None, String::new());
+        if let Some(streak) = self.0.lock().streaks.get_mut(&(trouble, None)) {
+            streak.names.extend(name);
         }
     }
 

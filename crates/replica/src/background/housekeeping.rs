@@ -66,6 +66,7 @@ impl Housekeeping {
     /// Does the queued work and everything that is due.
     pub fn run(&mut self, inner: &Replicas, work: HousekeepingWork) {
         let core = &inner.core;
+        record_progress(core);
         check_isolated_leaders(inner);
         self.report_lost_contact(core);
         core.incidents.log_due(core.now());
@@ -112,7 +113,10 @@ impl Housekeeping {
             let active = Partition::take_active(core);
             // Future replicas are not flushed here, because `DirectoryMove` flushes them.
             let current = active.iter().filter(|replica| inner.partitions.is_current(replica));
-            current.for_each(|replica| replica.flush_or_release());
+            for replica in current {
+                replica.flush_or_release();
+                record_progress(core);
+            }
             checkpoint_replicas(inner, &active);
         }
         self.remove_retired(inner);
@@ -124,6 +128,7 @@ impl Housekeeping {
             inner.partitions.sorted().iter().for_each(|replica| replica.queue_copier());
         }
         self.limit_producers(inner, now);
+        *core.housekeeping_progress.lock() = None;
     }
 
     /// Evicts the producers whose memory is needed elsewhere, and expires idle ones.
@@ -151,6 +156,7 @@ impl Housekeeping {
         self.retention_at = now + core.config.retention_check_interval;
         for partition in inner.partitions.sorted() {
             partition.apply_retention();
+            record_progress(core);
         }
         for directory in inner.directories.iter() {
             consolidate_checkpoints(inner, directory);
@@ -187,6 +193,10 @@ impl Housekeeping {
         }
         self.removal_at = online().filter_map(|directory| directory.retired.next_due()).min();
     }
+}
+
+fn record_progress(core: &Core) {
+    *core.housekeeping_progress.lock() = Some(core.now());
 }
 
 /// Applies retention to the replicas in full log directories, because writes would fail until the next retention check.

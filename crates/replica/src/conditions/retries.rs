@@ -23,6 +23,8 @@ const MIN_ISR_FAILING_TIME: Duration = Duration::from_secs(15);
 const BACKUP_GRACE: Duration = Duration::from_secs(30);
 /// The uploads of a tiered partition are late if they have not caught up for this long.
 const MAX_TIERING_TIME: Duration = Duration::from_secs(900);
+const AFTER_UNCLEAN_ELECTION: &str =
+    "Tell the topic's owners. A stopped broker may have the records: copy its replica before you start it";
 
 pub(crate) fn describe(core: &Core, image: &MetadataImage, now: MonotonicTime, troubles: &Troubles) -> Vec<Condition> {
     let current = troubles.current(now);
@@ -74,6 +76,11 @@ impl Report<'_> {
             Trouble::MoveFailed => {
                 self.of_partitions(&MOVE_FAILED, |names, why| format!("node {me} could not move {names} {why}"))
             }
+            Trouble::ElectedUncleanly => self
+                .of_partitions(&RECORDS_LOST, |names, _| {
+                    format!("node {me} won an unclean election of {names}, so committed records may be lost")
+                })
+                .map(|it| it.with_remedy(AFTER_UNCLEAN_ELECTION)),
             Trouble::RecordsDropped => self.of_partitions(&RECORDS_LOST, |names, _| {
                 format!("node {me} dropped committed records of {names}, because the leader lacks them")
             }),
@@ -83,11 +90,18 @@ impl Report<'_> {
             Trouble::ReplicaLost => {
                 self.of_partitions(&REPLICAS_LOST, |names, _| format!("node {me} has lost its replicas of {names}"))
             }
-            Trouble::SetAside => {
-                self.of_broker(&REPLICAS_LOST, |why| format!("node {me} has renamed replicas to *-stray: {why}"))
-            }
+            Trouble::SetAside(why) => self.set_aside(why),
         };
         Vec::from_iter(condition)
+    }
+
+    fn set_aside(&self, why: &str) -> Option<Condition> {
+        let (_, streak) = self.streaks.first()?;
+        let message = |replicas: &str| format!("node {} has renamed {replicas} to *-stray: {why}", self.core.me());
+        let names = Vec::from_iter(streak.names.iter().cloned());
+        let named = of_partitions(&REPLICAS_LOST, &names, |names| message(&format!("its replicas of {names}")));
+        let condition = named.unwrap_or_else(|| Condition::new(&REPLICAS_LOST, message("replicas")));
+        Some(condition.aged(self.now.since(streak.since)))
     }
 
     fn failed_uploads(self) -> Vec<Condition> {

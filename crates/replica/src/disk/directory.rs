@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -31,6 +31,7 @@ pub(crate) trait DirectoryOwner: Sized {
     fn now(&self) -> MonotonicTime;
     fn deletion_permit(&self) -> Option<DeletionPermit>;
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
+    fn replica_set_aside(&self, name: Option<TopicPartition>, reason: &'static str);
     fn ran_out_of_files(&self);
     /// Schedules the removal of the files in [`Directory::retired`].
     fn replicas_retired(&self);
@@ -313,6 +314,7 @@ impl<O: DirectoryOwner> Directory<O> {
             return false;
         };
         kept.iter().for_each(|path| owner.incident(Incident::SetAside(reason), || path.display().to_string()));
+        replicas.iter().for_each(|path| owner.replica_set_aside(partition_at(path), reason));
         true
     }
 
@@ -345,4 +347,10 @@ impl<O: DirectoryOwner> Directory<O> {
         }
         owner.directory_failed(Arc::clone(self));
     }
+}
+
+/// The partition whose directory is `path`, or `None` for a future replica.
+fn partition_at(path: &Path) -> Option<TopicPartition> {
+    let (topic, partition) = path.file_name()?.to_str()?.rsplit_once('-')?;
+    Some(TopicPartition { topic: topic.into(), partition: partition.parse().ok()? })
 }

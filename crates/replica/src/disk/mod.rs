@@ -1,5 +1,6 @@
 //! The parts of a log directory that do not depend on replicas.
 
+pub(crate) mod calls;
 pub(crate) mod directories;
 pub(crate) mod directory;
 mod flush_pacing;
@@ -12,7 +13,6 @@ pub(crate) mod space;
 pub(crate) mod turn_schedule;
 pub(crate) mod watch;
 pub(crate) mod writers;
-pub(crate) mod writes;
 
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{BrokerId, DirectoryId};

@@ -4,7 +4,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_types::MonotonicTime;
 
-use crate::disk::writes::{DiskWrites, PendingWrite};
+use crate::disk::calls::{DiskCalls, PendingCall};
 
 /// After a stall, a disk has to work normally for a probation period before it is trusted again. This caps that period.
 const MAX_PROBATION: Duration = Duration::from_secs(30);
@@ -26,7 +26,9 @@ const HUNG_FACTOR: u32 = 5;
 pub(crate) struct DiskWatch {
     max_wait: Duration,
     state: Mutex<WatchState>,
-    writes: DiskWrites,
+    writes: DiskCalls,
+    /// The reads that missed the page cache. They count only in `waits`, so they never fence the broker.
+    reads: DiskCalls,
 }
 
 /// The kinds of group commit. They run concurrently, so the progress of one must not hide that the other is blocked.
@@ -41,7 +43,7 @@ pub(crate) enum FlushKind {
 pub(crate) struct DiskWaits {
     /// The longest wait of a write or a group commit.
     pub acknowledged: Duration,
-    /// The longest wait of a checkpoint, a journal rotation or a check of the directory.
+    /// The longest wait of a read, a checkpoint, a journal rotation or a check of the directory.
     pub background: Duration,
     /// The last result of `is_stalled`.
     pub is_stalled: bool,
@@ -103,12 +105,17 @@ impl WatchState {
 impl DiskWatch {
     /// Creates a watch that reports a stall when a write or one step of a flush takes `max_wait` or longer.
     pub fn new(max_wait: Duration) -> DiskWatch {
-        DiskWatch { max_wait, state: Mutex::default(), writes: DiskWrites::new() }
+        DiskWatch { max_wait, state: Mutex::default(), writes: DiskCalls::new(), reads: DiskCalls::new() }
     }
 
     /// Registers a write, until the returned value is dropped.
-    pub fn begin_write(&self, now: MonotonicTime) -> PendingWrite<'_> {
+    pub fn begin_write(&self, now: MonotonicTime) -> PendingCall<'_> {
         self.writes.begin(now)
+    }
+
+    /// Registers a read, until the returned value is dropped.
+    pub fn begin_read(&self, now: MonotonicTime) -> PendingCall<'_> {
+        self.reads.begin(now)
     }
 
     /// Whether the last call of `is_stalled` found a write that had been blocked for `max_wait`. If so, a new write
@@ -174,7 +181,12 @@ impl DiskWatch {
         let longest = |began: &[Option<MonotonicTime>]| now.since(began.iter().flatten().copied().min().unwrap_or(now));
         DiskWaits {
             acknowledged: longest(&[state.waits_since(), self.writes.oldest()]),
-            background: longest(&[state.checkpoint_since, state.rotation_since, state.probe_since]),
+            background: longest(&[
+                state.checkpoint_since,
+                state.rotation_since,
+                state.probe_since,
+                self.reads.oldest(),
+            ]),
             is_stalled: state.was_stalled,
         }
     }

@@ -159,7 +159,7 @@ impl DirectoryMove {
     fn read(&self, from: i64, max_bytes: usize, version: LogVersion) -> Result<CopyRead, CopyError> {
         for _ in 0..MAX_COLD_READS {
             match self.replica.read_for_copy(from, max_bytes, version, false)? {
-                CopyRead::Cold(cold) if cold.load() => {}
+                CopyRead::Cold(cold) if self.replica.load_cold(&cold) => {}
                 CopyRead::Cold(_) => break,
                 read => return Ok(read),
             }

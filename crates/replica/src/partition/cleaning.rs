@@ -257,22 +257,36 @@ impl Partition {
     /// unless the operator has raised it to keep the files. The log is not locked during the removal.
     pub fn remove_deleted_files(&self) {
         let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
-        let due_by = if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() };
-        let due = self.state.lock_for_visit().log.take_due_deletions(due_by);
+        self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });
+    }
+
+    /// Also retries the removals that have failed.
+    pub fn remove_files_due_by(&self, due_by: WallTime) {
+        let mut state = self.state.lock_for_visit();
+        let mut due = std::mem::take(&mut state.unremoved_files);
+        let is_retry = !due.is_empty();
+        // If the replica has moved to another log directory, the files are removed with its old directory.
+        due.retain(|path| path.starts_with(&self.directory().path));
+        due.extend(state.log.take_due_deletions(due_by));
+        drop(state);
         let fs = self.directory().files.file_system();
-        for path in due {
-            match fs.remove_file(&path) {
-                Err(error) if error.kind() != ErrorKind::NotFound => {
-                    tracing::warn!(path = %path.display(), "cannot remove a deleted segment's file: {error}");
-                    self.core.troubles.record(
-                        self.core.now(),
-                        Trouble::RemovalFailed,
-                        Some(self.at),
-                        error.to_string(),
-                    );
-                }
-                _ => {}
+        let mut first_error = None;
+        due.retain(|path| {
+            let error = fs.remove_file(path).err().filter(|error| error.kind() != ErrorKind::NotFound);
+            let Some(error) = error else { return false };
+            if !is_retry {
+                tracing::warn!(path = %path.display(), "cannot remove a deleted segment's file: {error}");
             }
+            first_error.get_or_insert(error);
+            true
+        });
+        if let Some(error) = first_error {
+            self.core.troubles.record(self.core.now(), Trouble::RemovalFailed, Some(self.at), error.to_string());
+            self.state.lock_for_visit().unremoved_files.append(&mut due);
+            // The next `flush_or_release` retries.
+            self.state.mark_active();
+        } else if is_retry {
+            self.core.troubles.clear(Trouble::RemovalFailed, Some(self.at));
         }
     }
 }

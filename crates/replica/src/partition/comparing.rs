@@ -104,7 +104,7 @@ impl Partition {
 
     fn load_batch_before(&self, end: Offset, mut cold: ColdRead) {
         for _ in 0..MAX_COLD_READS {
-            if !cold.load() {
+            if !self.load_cold(&cold) {
                 break;
             }
             let Err(next) = self.batch_from_memory(&mut self.state.lock(), end) else { break };

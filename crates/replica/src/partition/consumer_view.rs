@@ -81,7 +81,7 @@ impl Partition {
                 Ok(Ok(data)) => break state.log.aborted_transactions(from, data.next_offset).map(|list| (data, list)),
                 Ok(Err(cold)) => {
                     drop(state);
-                    cold_reads = if cold.load() { cold_reads + 1 } else { MAX_COLD_READS };
+                    cold_reads = if self.load_cold(&cold) { cold_reads + 1 } else { MAX_COLD_READS };
                 }
                 Err(error) => break Err(error),
             }

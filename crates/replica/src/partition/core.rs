@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, RwLock};
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
+use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::activity::Activity;
 use crate::contact::catch_up::CatchUp;
@@ -47,6 +47,8 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub troubles: Troubles,
+    /// When the running housekeeping last made progress, or `None` between its runs.
+    pub housekeeping_progress: Mutex<Option<MonotonicTime>>,
     pub findings: Findings,
     /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the same metrics
     /// as the corrupt local segments in `findings`.
@@ -80,6 +82,7 @@ impl Core {
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
             troubles: Troubles::default(),
+            housekeeping_progress: Mutex::default(),
             findings: Findings::default(),
             object_findings: Findings::default(),
             activity: Activity::default(),
@@ -189,8 +192,8 @@ impl Core {
     }
 
     fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
-        if let Some((trouble, detail)) = incident.trouble() {
-            self.troubles.record(self.now(), trouble, at, detail.to_owned());
+        if let Some(trouble) = incident.trouble() {
+            self.troubles.record(self.now(), trouble, at, String::new());
         }
         if self.incidents.count(self.now(), at, incident, example) {
             self.housekeeping.wake();
@@ -239,6 +242,10 @@ impl DirectoryOwner for Core {
 
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
         Core::incident(self, incident, example);
+    }
+
+    fn replica_set_aside(&self, name: Option<TopicPartition>, reason: &'static str) {
+        self.troubles.record_named(Core::now(self), Trouble::SetAside(reason), name);
     }
 
     fn ran_out_of_files(&self) {

@@ -196,7 +196,7 @@ impl Partition {
             match begun {
                 Ok(Ok(Some(lookup))) => return Ok(LookupStart::Lookup(lookup)),
                 Ok(Ok(None)) => return Ok(LookupStart::Nothing),
-                Ok(Err(cold)) if cold.load() => {}
+                Ok(Err(cold)) if self.load_cold(&cold) => {}
                 Ok(Err(_)) => return Ok(LookupStart::TooCold),
                 Err(error) => return Err(self.on_read_error(&error)),
             }

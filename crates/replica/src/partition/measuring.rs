@@ -74,7 +74,7 @@ impl Partition {
         for _ in 0..MAX_COLD_READS {
             match self.scan_lag(unread) {
                 Ok(scanned) => return scanned,
-                Err(cold) if cold.load() => {}
+                Err(cold) if self.load_cold(&cold) => {}
                 Err(_) => break,
             }
         }

@@ -115,6 +115,8 @@ struct ReplicaState {
     swaps: u64,
     /// Whether the last compaction ended with an error.
     has_compaction_failed: bool,
+    /// The files of deleted segments whose removal has failed and is retried.
+    unremoved_files: Vec<PathBuf>,
     /// The last [`replicated_offset`](Leader::replicated_offset) that a leader has sent to this replica.
     leaders_replicated_offset: Offset,
     /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
@@ -211,6 +213,7 @@ impl Partition {
                     cuts: 0,
                     swaps: 0,
                     has_compaction_failed: false,
+                    unremoved_files: Vec::new(),
                     acked_end: 0,
                     pending_view: None,
                     epoch_request: None,

@@ -118,7 +118,7 @@ impl Partition {
         mut cold: ColdRead,
     ) -> Result<Fetched, FetchError> {
         for _ in 0..MAX_COLD_READS {
-            if !cold.load() {
+            if !self.load_cold(&cold) {
                 break;
             }
             match self.fetch_without_waiting(read, transfer)? {
@@ -126,7 +126,14 @@ impl Partition {
                 Err(next) => cold = next,
             }
         }
+        let _reading = self.directory().disk.begin_read(self.core.now());
         self.fetch(read)
+    }
+
+    /// Runs [`ColdRead::load`], and times it so that a read that hangs is reported.
+    pub fn load_cold(&self, cold: &ColdRead) -> bool {
+        let _reading = self.directory().disk.begin_read(self.core.now());
+        cold.load()
     }
 
     /// Validates a fetch. Returns the fetch result, still without records, and the [`Source`] to read the records from.

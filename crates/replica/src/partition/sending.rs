@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_log::ReadData;
+use raftsman_log::{ColdRead, ReadData};
 use raftsman_metadata::ThrottledSide;
 use raftsman_records::{Chunks, split_batches};
 use raftsman_replication::{Durability, LeaderEvent, SubscriptionKey};
@@ -43,6 +43,10 @@ impl StreamedReplica for Partition {
         self.core.throttle.is_set(ThrottledSide::Follower)
             && self.settings.read().throttled_followers.contains(self.at.partition, me)
             && self.core.image().partition(self.at).is_some_and(|state| !state.isr.contains(&me))
+    }
+
+    fn load_for_follower(&self, cold: &ColdRead) -> bool {
+        self.load_cold(cold)
     }
 
     fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset {

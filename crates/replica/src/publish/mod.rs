@@ -36,6 +36,7 @@ use crate::settings::CurrentImage;
 use crate::startup::absent::find_absent;
 use crate::startup::leftover_copies::resolve_copies;
 use crate::subscriptions::fetch_state::LeaderAddress;
+use crate::troubles::Trouble;
 
 /// Holds the `publishing` lock. Replicas are added, removed and given their roles only under this lock.
 pub(crate) struct Publisher<'a> {
@@ -197,6 +198,9 @@ impl Publisher<'_> {
         }
         match state.leader {
             Some(leader) if leader == me => {
+                if state.recovery_state == RecoveryState::Recovering {
+                    core.troubles.record(core.now(), Trouble::ElectedUncleanly, Some(at), String::new());
+                }
                 if !partition.lead(view(topic, state, image)) {
                     self.replicas.pending.insert(at);
                 }

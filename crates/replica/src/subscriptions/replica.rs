@@ -34,6 +34,8 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     fn is_throttled_follower(&self) -> bool;
     /// The next records for a follower; `None` if there are none or the subscription is over.
     fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay>;
+    /// Loads the data of a [`SendDelay::Cold`]. See [`ColdRead::load`].
+    fn load_for_follower(&self, cold: &ColdRead) -> bool;
     /// Handles a follower's ack. Returns the ack's written or flushed offset, depending on the
     /// partition's durability.
     fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset;

@@ -360,7 +360,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
                 Ok(Some(piece)) => piece,
                 Ok(None) => continue,
                 Err(SendDelay::Cold(cold)) => {
-                    self.read_from_disk(subscription, cold);
+                    self.read_from_disk(subscription, Arc::clone(&ready.partition), cold);
                     continue;
                 }
                 Err(SendDelay::Throttled) => {
@@ -389,13 +389,13 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// Loads a subscription's next records from disk. The load runs on a blocking thread, so that it does not delay the
     /// stream's other subscriptions.
-    fn read_from_disk(self: &Arc<Self>, subscription: u32, cold: ColdRead) {
+    fn read_from_disk(self: &Arc<Self>, subscription: u32, replica: Arc<O::Replica>, cold: ColdRead) {
         if !self.state.lock().hold(subscription) {
             return;
         }
         let send_stream = Arc::clone(self);
         tokio::task::spawn_blocking(move || {
-            let stays = cold.load();
+            let stays = replica.load_for_follower(&cold);
             let mut state = send_stream.state.lock();
             let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
             entry.cold_reads = if stays { entry.cold_reads + 1 } else { MAX_COLD_READS };

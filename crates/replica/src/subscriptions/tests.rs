@@ -83,6 +83,10 @@ impl StreamedReplica for EndlessBacklog {
         }))
     }
 
+    fn load_for_follower(&self, cold: &raftsman_log::ColdRead) -> bool {
+        cold.load()
+    }
+
     fn acked(self: &Arc<Self>, _: SubscriptionKey, ack: &pb::Ack) -> Offset {
         ack.flushed_offset
     }

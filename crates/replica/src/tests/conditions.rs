@@ -1,9 +1,15 @@
 //! The conditions that need time to pass, on a simulated clock. Others are checked by the tests of their faults.
 
+use std::io::ErrorKind;
+use std::path::Path;
 use std::sync::atomic::Ordering;
+use std::sync::mpsc;
 use std::time::Duration;
 
-use raftsman_metadata::{ConfigResource, MetadataRecord};
+use raftsman_log::fs::FileSystem;
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
+use raftsman_metadata::{ConfigResource, MetadataRecord, RecoveryState};
+use raftsman_types::WallTime;
 
 use super::cluster::AT;
 use super::moving_directories::broker::Broker;
@@ -67,4 +73,92 @@ fn settings_that_stop_retention_or_tiering_are_reported_until_they_are_removed()
             assert_eq!(after(&broker, 0).split(':').next(), Some(expected));
         }
     }
+}
+
+#[test]
+fn a_hung_read_is_reported_but_is_no_stall() {
+    let broker = Broker::start();
+    let manager = broker.replicas.manager();
+    let directory = &manager.inner.directories[0];
+    let reading = directory.disk.begin_read(manager.core().now());
+    assert_eq!(after(&broker, 19), "");
+    assert_eq!(after(&broker, 1), "disk-hung: the disk with /a of node 1 has not responded for 20 s");
+    assert!(!directory.disk.is_stalled(manager.core().now(), &directory.path));
+    assert!(!directory.disk.is_hung(manager.core().now(), Duration::ZERO));
+    drop(reading);
+    assert_eq!(after(&broker, 0), "");
+}
+
+#[test]
+fn a_failed_removal_is_reported_until_a_retry_succeeds() {
+    let mut broker = Broker::start();
+    broker.produce("a");
+    for (key, value) in [("file.delete.delay.ms", "3600000"), ("retention.bytes", "0")] {
+        let resource = ConfigResource::topic("orders");
+        let record = MetadataRecord::SetConfig { resource, key: key.into(), value: Some(value.into()) };
+        broker.change(|image| image.replay_record(&record));
+    }
+    let replica = broker.replicas.manager().partition(AT).unwrap();
+    replica.apply_retention();
+    let deleted = || broker.fs.list_matching(Path::new("/a/orders-0"), |name| name.ends_with(".deleted")).unwrap();
+    assert!(!deleted().is_empty());
+    let fault = Fault::ErrorFromHere(ErrorKind::PermissionDenied);
+    broker.fs.inject(FaultPlan { target: FaultTarget::Write, skip: 0, fault });
+    replica.remove_files_due_by(WallTime(i64::MAX));
+    for _ in 0..3 {
+        assert!(after(&broker, 500).starts_with("retention-failing: node 1 could not remove deleted segments"));
+        replica.remove_deleted_files();
+    }
+    broker.fs.disarm();
+    broker.replicas.run_housekeeping();
+    assert_eq!((deleted().len(), after(&broker, 0).as_str()), (0, ""));
+}
+
+#[test]
+fn blocked_housekeeping_is_reported() {
+    let mut broker = Broker::start();
+    // Write the first checkpoint, so that the removal is the next change of the disk.
+    assert_eq!(after(&broker, 10), "");
+    broker.settle();
+    broker.settle();
+    let (manager, clock) = (broker.replicas.manager().clone(), broker.clock.clone());
+    let (sender, reports) = mpsc::channel();
+    manager.inner.directories[0].retired.add("/a/gone-0.1-delete".into(), manager.core().now());
+    broker.fs.create_directories(Path::new("/a/gone-0.1-delete")).unwrap();
+    broker.fs.pause(0, move || {
+        for seconds in [59, 1] {
+            clock.0.fetch_add(1000 * seconds, Ordering::Relaxed);
+            let blocked = manager.hung_disks(Duration::MAX, false);
+            sender.send(Vec::from_iter(blocked.iter().map(|it| it.kind.name))).unwrap();
+        }
+    });
+    broker.replicas.run_housekeeping();
+    assert_eq!(Vec::from_iter(reports.try_iter()), [vec![], vec!["retention-failing"]]);
+    assert_eq!(after(&broker, 60), "");
+}
+
+#[test]
+fn an_unclean_election_is_reported_by_the_new_leader_for_an_hour() {
+    let mut broker = Broker::start();
+    broker.change_partition(|partition| {
+        partition.leader_epoch = partition.leader_epoch.next();
+        partition.recovery_state = RecoveryState::Recovering;
+    });
+    broker.change_partition(|partition| partition.recovery_state = RecoveryState::Recovered);
+    let report = after(&broker, 3599);
+    assert!(report.starts_with("records-lost: node 1 won an unclean election of 1 partition (orders-0)"), "{report}");
+    assert_eq!(after(&broker, 1), "");
+}
+
+#[test]
+fn replicas_that_are_set_aside_are_named_although_their_topics_are_unknown() {
+    let broker = Broker::start();
+    let manager = broker.replicas.manager();
+    for path in ["/a/old-orders-0", "/a/old-orders-1"] {
+        broker.fs.create_directories(Path::new(path)).unwrap();
+        assert!(manager.inner.directories[0].set_aside(manager.core(), &[path.into()], "why"));
+    }
+    let replicas = "its replicas of 2 partitions (old-orders-0, old-orders-1)";
+    assert_eq!(after(&broker, 0), format!("replicas-lost: node 1 has renamed {replicas} to *-stray: why"));
+    assert_eq!(&*manager.conditions()[0].topics[0], "old-orders");
 }
