@@ -10,6 +10,7 @@ use std::time::Duration;
 use raftsman_conditions::table::NOT_MOUNTED;
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::ServerConfig;
+use raftsman_settings::node::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 
 use crate::links;
 use crate::platform::mounts;
@@ -28,18 +29,31 @@ pub(crate) fn watch(conditions: &NodeConditions, config: &ServerConfig) {
         // The source keeps the paths alive, so that it lasts as long as the node.
         let paths = directories.clone();
         conditions.watch_blocking("its mounts", &directories, move |_| check_fstab(node, &paths));
-    } else if config.roles.controller
-        && matches!(config.voters.as_slice(), [only] if only.node_id == node)
-        && !mounts().is_some_and(|mounts| is_container(&mounts))
-        && let Some(empty) = old_empty_directory(&links::resolve(&config.metadata_log_dir))
-    {
-        let message = format!(
-            "node {node} has started a new, empty cluster in {}, which looks like a mount point without its disk",
-            empty.display()
-        );
-        tracing::warn!("{message}");
+    }
+    if !may_form_cluster_alone(config) {
+        return;
+    }
+    let directory = links::resolve(&config.metadata_log_dir);
+    let Some(empty) = empty_directory(&directory) else { return };
+    let started = format!("node {node} has started a new, empty cluster in {}", empty.display());
+    // A relative path lies in the working directory, which is often old and empty.
+    let is_suspect = config.metadata_log_dir.is_absolute()
+        && looks_like_mount_point(empty)
+        && !mounts().is_some_and(|mounts| is_container(&mounts));
+    if is_suspect && listed.is_empty() {
+        let message = format!("{started}, which looks like a mount point without its disk");
         conditions.raise_for(SUSPICION_DURATION, "", Condition::new(&NOT_MOUNTED, message));
     }
+    tracing::warn!("{started}, so it has no topics; if you expected data there, stop the node and mount its disk");
+}
+
+/// Whether this is a single node with configured directories, none of which is formatted.
+fn may_form_cluster_alone(config: &ServerConfig) -> bool {
+    let settings = &config.settings;
+    config.roles.controller
+        && matches!(config.voters.as_slice(), [only] if only.node_id == config.node_id)
+        && (settings.is_given(LOG_DIRS) || settings.is_given(LOG_DIR) || settings.is_given(METADATA_LOG_DIR))
+        && !config.directories().iter().any(|directory| directory.join("meta.properties").exists())
 }
 
 fn check_fstab(node: i32, directories: &[PathBuf]) -> Vec<Condition> {
@@ -77,12 +91,17 @@ fn is_container(mounts: &str) -> bool {
     entries(mounts).any(|(point, kind)| point.parent().is_none() && kind.contains("overlay"))
 }
 
-/// The directory or its nearest existing ancestor, if that has been empty for long and is not the root of a volume.
-fn old_empty_directory(directory: &Path) -> Option<&Path> {
-    let (path, metadata) = directory.ancestors().find_map(|path| Some((path, path.metadata().ok()?)))?;
-    let is_old = metadata.modified().ok()?.elapsed().is_ok_and(|age| age >= MIN_MOUNT_POINT_AGE);
-    let is_mounted = path.parent()?.metadata().ok()?.dev() != metadata.dev();
-    (is_old && !is_mounted && fs::read_dir(path).ok()?.next().is_none()).then_some(path)
+/// The directory or its nearest existing ancestor, if that is empty.
+fn empty_directory(directory: &Path) -> Option<&Path> {
+    let path = directory.ancestors().find(|path| path.exists())?;
+    fs::read_dir(path).ok()?.next().is_none().then_some(path)
+}
+
+/// Whether an empty directory has been empty for long, and is not the root of a volume.
+fn looks_like_mount_point(empty: &Path) -> bool {
+    let (Ok(metadata), Some(Ok(parent))) = (empty.metadata(), empty.parent().map(Path::metadata)) else { return false };
+    let is_old = metadata.modified().is_ok_and(|time| time.elapsed().is_ok_and(|age| age >= MIN_MOUNT_POINT_AGE));
+    is_old && parent.dev() == metadata.dev()
 }
 
 #[cfg(test)]
@@ -107,11 +126,22 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let data = home.path().join("data");
         let age = || fs::File::open(home.path())?.set_modified(SystemTime::now() - 2 * MIN_MOUNT_POINT_AGE);
-        assert_eq!(old_empty_directory(&data), None);
+        assert_eq!(empty_directory(&data), Some(home.path()));
+        assert!(!looks_like_mount_point(home.path()));
         age().unwrap();
-        assert_eq!(old_empty_directory(&data), Some(home.path()));
+        assert!(looks_like_mount_point(home.path()));
         fs::write(home.path().join("server.properties"), "").unwrap();
-        age().unwrap();
-        assert_eq!(old_empty_directory(&data), None);
+        assert_eq!(empty_directory(&data), None);
+    }
+
+    #[test]
+    fn only_a_configured_and_unformatted_directory_is_checked() {
+        let home = tempfile::tempdir().unwrap();
+        let load = |overrides: &[(String, String)]| ServerConfig::load(None, overrides, std::iter::empty()).unwrap().0;
+        assert!(!may_form_cluster_alone(&load(&[])));
+        let configured = load(&[("log.dirs".to_owned(), home.path().display().to_string())]);
+        assert!(may_form_cluster_alone(&configured));
+        fs::write(home.path().join("meta.properties"), "").unwrap();
+        assert!(!may_form_cluster_alone(&configured));
     }
 }
