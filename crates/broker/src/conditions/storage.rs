@@ -10,6 +10,7 @@ use crate::api::BrokerState;
 pub(super) fn watch(state: &Arc<BrokerState>) {
     let conditions = &state.config.conditions;
     conditions.watch(state, |state| state.replicas.conditions());
+    conditions.watch(state, |state| Vec::from_iter(state.deletion.bucket_outage()));
     conditions.watch_blocking("its replicas", state, |state| state.replicas.log_conditions());
 }
 

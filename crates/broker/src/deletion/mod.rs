@@ -16,6 +16,7 @@ mod writers;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use raftsman_conditions::Condition;
 pub use raftsman_replica::DeletionGuard;
 
 pub use self::status::{Cause, DeletionStatus, Finding};
@@ -55,6 +56,11 @@ impl Deletion {
             remote.bucket = guarded;
         }
         Deletion { status, bucket }
+    }
+
+    /// Reports object storage that does not work. The checks for a second writer notice that before uploads time out.
+    pub(crate) fn bucket_outage(&self) -> Option<Condition> {
+        self.bucket.as_ref()?.outage(Instant::now())
     }
 }
 

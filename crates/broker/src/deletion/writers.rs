@@ -14,11 +14,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use raftsman_metadata::{MetadataImage, SuspensionCause};
+use raftsman_conditions::Condition;
+use raftsman_conditions::table::{BACKUP_FAILING, TIERING_FAILING};
+use raftsman_metadata::{MetadataImage, RemoteLogUse, SuspensionCause};
 use raftsman_records::crc32c;
 use raftsman_replica::{DeletionGuard, RemoteConfig};
 use raftsman_tiering::{Bucket, BucketError, BucketFuture, WriterMarker, WriterOrigin};
-use raftsman_types::IncarnationId;
+use raftsman_types::{IncarnationId, span};
 use tokio::sync::Mutex;
 
 use super::DeletionStatus;
@@ -30,6 +32,8 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// The timeout for listing the writer markers when an operator confirms a suspension.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Object storage is reported once no check has succeeded for this long. A listing times out only after minutes.
+const MIN_OUTAGE: Duration = Duration::from_secs(30);
 
 pub(super) struct GuardedBucket {
     bucket: Arc<dyn Bucket>,
@@ -45,6 +49,16 @@ pub(super) struct GuardedBucket {
     /// The state of the checks for a second writer. The lock is held during a check. All deletions that queue for the
     /// lock meanwhile share the result of the next check.
     checks: Mutex<Checks>,
+    outage: parking_lot::Mutex<Outage>,
+}
+
+/// How the checks fare. Unlike [`Checks`], it can be read while a check hangs.
+#[derive(Default)]
+struct Outage {
+    /// When the oldest check began that is still running, or whose listing has failed without a success since.
+    since: Option<Instant>,
+    /// The error of the last listing.
+    error: Option<String>,
 }
 
 #[derive(Default)]
@@ -96,7 +110,26 @@ impl GuardedBucket {
             has_backups: remote.backup_interval.is_some(),
             is_marked: AtomicBool::new(false),
             checks: Mutex::default(),
+            outage: parking_lot::Mutex::default(),
         }
+    }
+
+    /// Reports object storage that is in use, but fails the checks or does not respond to them.
+    pub fn outage(&self, now: Instant) -> Option<Condition> {
+        let image = self.metadata.received();
+        let outage = self.outage.lock();
+        let lasted = now.saturating_duration_since(outage.since?);
+        if lasted < MIN_OUTAGE || !(self.has_backups || has_objects(&image)) {
+            return None;
+        }
+        let is_tiered = !self.has_backups || image.remote_logs.values().any(|log| log.usage == RemoteLogUse::Tiered);
+        let message = format!(
+            "node {} has been unable to use its object storage for {}: {}",
+            self.broker.node_id,
+            span(i64::try_from(lasted.as_millis()).unwrap_or(i64::MAX)),
+            outage.error.as_deref().unwrap_or("it does not respond"),
+        );
+        Some(Condition::new(if is_tiered { &TIERING_FAILING } else { &BACKUP_FAILING }, message).aged(lasted))
     }
 
     pub async fn check_regularly(&self, is_in_contact: impl Fn() -> bool) {
@@ -106,7 +139,15 @@ impl GuardedBucket {
                 // Metadata lags for as long as the controllers are out of reach, so that time proves nothing.
                 self.checks.lock().await.ahead_since.clear();
             }
-            let outcome = self.check(is_current).await.and_then(|checked| checked.marked);
+            let mut check = std::pin::pin!(self.check(is_current));
+            let outcome = match tokio::time::timeout(MIN_OUTAGE, &mut check).await {
+                Ok(outcome) => outcome,
+                Err(_) => {
+                    tracing::warn!("the object storage has not responded for {} s", MIN_OUTAGE.as_secs());
+                    check.await
+                }
+            };
+            let outcome = outcome.and_then(|checked| checked.marked);
             // Debug level is enough, because uploads and backups already log an outage of the object storage.
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
@@ -148,7 +189,10 @@ impl GuardedBucket {
             return outcome.clone();
         }
         let began = Instant::now();
+        self.outage.lock().since.get_or_insert(began);
         let outcome = self.inspect(&mut checks, is_current).await;
+        let mut outage = self.outage.lock();
+        outage.since = outage.since.filter(|_| outage.error.is_some());
         checks.last = Some((began, outcome.clone()));
         outcome
     }
@@ -156,7 +200,9 @@ impl GuardedBucket {
     async fn inspect(&self, checks: &mut Checks, is_current: bool) -> Result<Checked, BucketError> {
         let unregistered = || BucketError::Failed("this broker is not registered".to_owned());
         let cluster_id = self.broker.cluster_id().ok_or_else(unregistered)?;
-        let markers = self.markers(&cluster_id).await?;
+        let listed = self.markers(&cluster_id).await;
+        self.outage.lock().error = listed.as_ref().err().map(ToString::to_string);
+        let markers = listed?;
         let image = self.metadata.received();
         let next = self.next_marker(&image).ok_or_else(unregistered)?;
         let with_own_id = markers.iter().filter(|marker| marker.broker == next.broker).map(|marker| marker.id);
@@ -305,14 +351,17 @@ impl fmt::Debug for GuardedBucket {
 
 #[cfg(test)]
 mod tests {
+    use std::task::Poll;
+
     use futures::FutureExt;
     use raftsman_metadata::{BrokerRegistration, BrokerState};
     use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 
     use super::*;
 
+    /// The stored keys, and the result of all listings if they do not work. `Pending` makes them hang.
     #[derive(Debug, Default)]
-    struct Keys(parking_lot::Mutex<Vec<String>>);
+    struct Keys(parking_lot::Mutex<Vec<String>>, parking_lot::Mutex<Option<Poll<BucketError>>>);
 
     impl Bucket for Keys {
         fn put<'a>(&'a self, key: &'a str, _: Vec<Bytes>) -> BucketFuture<'a, ()> {
@@ -330,7 +379,9 @@ mod tests {
         }
 
         fn list<'a>(&'a self, _: &'a str) -> BucketFuture<'a, Vec<String>> {
-            Box::pin(async { Ok(self.0.lock().clone()) })
+            let fault = self.1.lock().clone();
+            let listed = fault.map_or_else(|| Poll::Ready(Ok(self.0.lock().clone())), |fault| fault.map(Err));
+            Box::pin(std::future::poll_fn(move |_| listed.clone()))
         }
     }
 
@@ -350,6 +401,30 @@ mod tests {
             log_durability: Default::default(),
             is_cordoned: false,
         })
+    }
+
+    #[tokio::test]
+    async fn object_storage_in_use_is_reported_while_its_listings_hang_or_fail() {
+        let (me, keys) = (BrokerId(1), Arc::<Keys>::default());
+        let brokers = [(me, registration(me))].into_iter().collect();
+        let image = Arc::new(MetadataImage { version: 5, controller: Some((me, 1)), brokers, ..Default::default() });
+        let broker = Arc::new(BrokerStatus::new(me, IncarnationId::ZERO, Some("c".into())));
+        let (remote, metadata) = (RemoteConfig::new(keys.clone()), MetadataCache::new(image));
+        let mut guarded = GuardedBucket::new(&BrokerConfig::default(), &remote, &Arc::default(), &broker, &metadata);
+        let began = Instant::now();
+        let report = |guarded: &GuardedBucket| guarded.outage(Instant::now() + MIN_OUTAGE).map(|it| it.message);
+        *keys.1.lock() = Some(Poll::Pending);
+        assert!(guarded.check(true).now_or_never().is_none());
+        assert_eq!(report(&guarded), None, "nothing needs the object storage");
+        guarded.has_backups = true;
+        assert_eq!(guarded.outage(began + MIN_OUTAGE / 2), None);
+        assert!(report(&guarded).unwrap().ends_with("it does not respond"));
+        *keys.1.lock() = Some(Poll::Ready(BucketError::Failed("timed out".to_owned())));
+        assert!(guarded.check(true).await.is_err());
+        assert!(report(&guarded).unwrap().ends_with("timed out"));
+        *keys.1.lock() = None;
+        guarded.check(true).await.unwrap();
+        assert_eq!(report(&guarded), None);
     }
 
     #[tokio::test]
