@@ -101,7 +101,7 @@ groups:
       # The conditions that nodes report, except for the kinds with their own alerts. The list is generated from the
       # table of conditions. The condition check-failed means only that a scrape's short timeout has passed.
       - record: raftsman:condition:generic
-        expr: raftsman_condition{condition!~"backup-failing|budget-filling|budgets|certificate-expiring|compaction-failing|connections-filling|corrupt|deletion|demoted|disk-filling|failed|fenced|full|jobs-abandoned|jobs-died|jobs-removed|link-stalled|links|maintenance|min-isr|network|no-workers|offline|queues|quorum-lost|records-lost|scrub-overdue|tiering-failing|under-replicated|unrecoverable"}
+        expr: raftsman_condition{condition!~"backup-failing|budget-filling|budgets|certificate-expiring|compaction-failing|connections-filling|corrupt|deletion|demoted|disk-filling|failed|fenced|full|jobs-abandoned|jobs-died|jobs-failing|jobs-removed|link-stalled|links|maintenance|min-isr|network|no-workers|offline|queues|quorum-lost|records-lost|scrub-overdue|tiering-failing|under-replicated|unrecoverable"}
       # RaftsmanCertificateExpiryImminent covers only the certificates of listeners.
       - alert: RaftsmanProblem
         expr: >-
@@ -313,6 +313,16 @@ groups:
         annotations:
           summary: "Consumer lag: group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           runbook: raftsman docs RaftsmanConsumerBehind
+      # Only information, because the group may have skipped the records on purpose.
+      - alert: RaftsmanConsumerLagUnknown
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_uncommitted_records unless kafka_consumergroup_lag)
+          and on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman_consumergroup_idle_seconds >= 600
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "Stopped group {{ $labels.consumergroup }} may have up to {{ $value }} unread records in partitions of {{ $labels.topic }} without a committed offset"
+          runbook: raftsman docs RaftsmanConsumerLagUnknown
       - alert: RaftsmanConsumerOutOfRange
         expr: >-
           (max by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_offset_out_of_range) > 0)
@@ -323,8 +333,12 @@ groups:
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
           runbook: raftsman docs RaftsmanConsumerOutOfRange
+      # Jobs in their backoff count only while no job succeeds.
       - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
-        expr: max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
+        expr: >-
+          max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 600
+          or max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_unfinished_age_seconds{group!~".+[.]redrive"}) > 600
+          unless sum by (job, cluster, namespace, raftsman_cluster, group, topic) (increase(raftsman_share_accepted_jobs_total[10m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -333,7 +347,10 @@ groups:
       - alert: RaftsmanQueueBacklogGrows
         expr: >-
           sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_backlog_records[10m])) > 1000
-          and max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 60
+          and (
+            max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_due_age_seconds{group!~".+[.]redrive"}) > 60
+            or max by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_oldest_unfinished_age_seconds{group!~".+[.]redrive"}) > 60
+          )
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -353,13 +370,25 @@ groups:
         annotations:
           summary: "Failed jobs of group {{ $labels.group }} in {{ $labels.topic }} cannot be written to the dead-letter topic: raftsman health shows the cause"
           runbook: raftsman docs RaftsmanDeadLettersBlocked
-      # A new partition leader briefly counts redriven dead letters too.
+      - alert: RaftsmanJobsFailing
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, group, topic) (raftsman_share_failing_jobs) >= 10
+          unless sum by (job, cluster, namespace, raftsman_cluster, group, topic) (increase(raftsman_share_accepted_jobs_total[5m])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Every job of group {{ $labels.group }} in {{ $labels.topic }} fails: check the workers' logs"
+          runbook: raftsman docs RaftsmanJobsFailing
+      # A new partition leader briefly counts redriven dead letters too. Queues that share a dead-letter topic have only the counter.
       - alert: RaftsmanJobsDying  # raise the threshold if some failed jobs are normal
-        expr: sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_dead_letters[15m]) > 0) > 0
+        expr: >-
+          sum by (job, cluster, namespace, raftsman_cluster, group, topic) (delta(raftsman_share_dead_letters[15m]) > 0) > 0
+          or sum by (job, cluster, namespace, raftsman_cluster, group) (increase(raftsman_share_written_dead_letters_total[15m])) > 0
+          unless on (job, cluster, namespace, raftsman_cluster, group) last_over_time(raftsman_share_dead_letters[15m])
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Jobs of queue {{ $labels.group }} have become dead letters in {{ $labels.topic }}: check the workers' logs"
+          summary: "Jobs of queue {{ $labels.group }} have become dead letters{{ with $labels.topic }} in {{ . }}{{ end }}: check the workers' logs"
           runbook: raftsman docs RaftsmanJobsDying
       # increase() misses a counter that is above 0 at its first scrape, as with a new group or a new partition leader.
       - alert: RaftsmanJobsAbandoned

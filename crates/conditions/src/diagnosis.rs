@@ -49,7 +49,8 @@ fn explains(cause: &Condition, effect: &Condition) -> bool {
         !cause.kind.affects_peers && cause.node.zip(effect.node).is_some_and(|(one, other)| one != other);
     // A check that fails must have a remedy.
     let is_weaker = effect.kind.severity.fails() && !cause.kind.severity.fails();
-    !is_elsewhere && !is_weaker && cause.kind.explains(effect.kind)
+    let is_of_other_group = cause.groups.first().zip(effect.groups.first()).is_some_and(|(one, other)| one != other);
+    !is_elsewhere && !is_weaker && !is_of_other_group && cause.kind.explains(effect.kind)
 }
 
 impl Finding {
@@ -156,6 +157,15 @@ mod tests {
     fn a_cause_explains_nothing_on_another_node() {
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&BROKER_DOWN, 3), (&DISK_HUNG, 2)]), "DISK-HUNG FENCED");
         assert_eq!(diagnosed(&[(&BROKER_DOWN, 2), (&VOTER_MISSING, 3)]), "FENCED VOTER-MISSING");
+    }
+
+    #[test]
+    fn a_failing_queue_explains_only_its_own_missing_workers() {
+        for (group, has_remedy) in [("a", false), ("b", true)] {
+            let failing = Condition::new(&JOBS_FAILING, "").naming_group("a");
+            let findings = diagnose(&[failing, Condition::new(&NO_WORKERS, "").naming_group(group)]);
+            assert_eq!(findings[1].remedy().is_some(), has_remedy);
+        }
     }
 
     #[test]

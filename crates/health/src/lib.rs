@@ -12,6 +12,7 @@ mod links;
 mod metadata_level;
 mod node_reports;
 mod nodes;
+mod queues;
 mod quorum;
 mod racks;
 mod reachability;
@@ -92,10 +93,11 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
     };
     let brokers = async {
         let reach = Reachability::probe(client, &view.cluster).await;
-        let (reports, unserved) = tokio::join!(
+        let (mut reports, unserved) = tokio::join!(
             node_reports::ask([server, slow, client], &view.cluster, &reach, deadline, flags),
             leaders::ask(server, client, &view.topics, &reach, deadline),
         );
+        queues::correct(client, &view.topics, &mut reports.checked.conditions, deadline).await;
         (reports, unserved, reach)
     };
     let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), min_in_sync, level) = tokio::join!(

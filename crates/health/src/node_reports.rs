@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClusterDescription};
-use raftsman_conditions::table::{CHECK_FAILED, CONDITIONS_UNKNOWN, CORRUPTION_UNKNOWN, HIDDEN};
+use raftsman_conditions::table::{CHECK_FAILED, CONDITIONS_UNKNOWN, CORRUPTION_UNKNOWN, HIDDEN, JOBS_FAILING_ON_NODE};
 use raftsman_conditions::{Condition, reported_by};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::DescribeIntegrityResponse;
@@ -201,7 +201,8 @@ fn summarize(conditions: Vec<Condition>) -> Vec<Condition> {
     for mut all in by_kind.into_values() {
         let kind = all[0].kind;
         let nodes = BTreeSet::from_iter(all.iter().filter_map(|condition| condition.node));
-        let others = Vec::from_iter(nodes.into_iter().skip(MAX_DETAILED_NODES).filter(|_| !kind.severity.fails()));
+        let may_fail = kind.severity.fails() || kind == &JOBS_FAILING_ON_NODE;
+        let others = Vec::from_iter(nodes.into_iter().skip(MAX_DETAILED_NODES).filter(|_| !may_fail));
         all.retain(|condition| condition.node.is_none_or(|node| !others.contains(&node)));
         summarized.extend(all);
         if !others.is_empty() {

@@ -130,3 +130,55 @@ tests:
           - exp_labels: {severity: warning, namespace: a, group: emails, topic: dlq.emails}
             exp_annotations: {summary: "Jobs of queue emails have become dead letters in dlq.emails: check the workers' logs", runbook: raftsman docs RaftsmanJobsDying}
       - {eval_time: 25m, alertname: RaftsmanJobsDying, exp_alerts: []}
+
+  - name: jobs die in a shared dead-letter topic, and elsewhere in their own, which is purged
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_share_written_dead_letters_total{namespace="a", instance="kafka-0", group="emails", topic="emails"}', values: 0x4 1x20}
+      - {series: 'raftsman_share_written_dead_letters_total{namespace="b", instance="kafka-0", group="emails", topic="emails"}', values: 0x4 1x20}
+      - {series: 'raftsman_share_dead_letters{namespace="b", instance="kafka-0", group="emails", topic="dlq.emails", partition="0"}', values: 0x25}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: RaftsmanJobsDying
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, group: emails}
+            exp_annotations: {summary: "Jobs of queue emails have become dead letters: check the workers' logs", runbook: raftsman docs RaftsmanJobsDying}
+      - {eval_time: 25m, alertname: RaftsmanJobsDying, exp_alerts: []}
+
+  - name: every job fails, and elsewhere only those of one broker, or only a few
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_share_failing_jobs{namespace="a", instance="kafka-0", group="emails", topic="emails"}', values: 5x9}
+      - {series: 'raftsman_share_failing_jobs{namespace="a", instance="kafka-1", group="emails", topic="emails"}', values: 5x9}
+      - {series: 'raftsman_share_accepted_jobs_total{namespace="a", instance="kafka-0", group="emails", topic="emails"}', values: 7x9}
+      - {series: 'raftsman_share_failing_jobs{namespace="b", instance="kafka-0", group="emails", topic="emails"}', values: 0 10x8}
+      - {series: 'raftsman_share_accepted_jobs_total{namespace="b", instance="kafka-1", group="emails", topic="emails"}', values: 0+9x9}
+      - {series: 'raftsman_share_failing_jobs{namespace="c", instance="kafka-0", group="emails", topic="emails"}', values: 3x9}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RaftsmanJobsFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: a, group: emails, topic: emails}
+            exp_annotations: {summary: "Every job of group emails in emails fails: check the workers' logs", runbook: raftsman docs RaftsmanJobsFailing}
+
+  - name: all jobs are in their backoff and pile up, and elsewhere one is while others succeed
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_share_oldest_due_age_seconds{namespace="a", instance="kafka-0", group="emails", topic="emails", partition="0"}', values: 0x25}
+      - {series: 'raftsman_share_oldest_unfinished_age_seconds{namespace="a", instance="kafka-0", group="emails", topic="emails", partition="0"}', values: 900x25}
+      - {series: 'raftsman_share_oldest_due_age_seconds{namespace="b", instance="kafka-0", group="emails", topic="emails", partition="0"}', values: 0x25}
+      - {series: 'raftsman_share_oldest_unfinished_age_seconds{namespace="b", instance="kafka-0", group="emails", topic="emails", partition="0"}', values: 900x25}
+      - {series: 'raftsman_share_backlog_records{namespace="a", instance="kafka-0", group="emails", topic="emails", partition="0"}', values: 0+200x25}
+      - {series: 'raftsman_share_accepted_jobs_total{namespace="a", instance="kafka-0", group="emails", topic="emails"}', values: 7x25}
+      - {series: 'raftsman_share_accepted_jobs_total{namespace="b", instance="kafka-0", group="emails", topic="emails"}', values: 0+9x25}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: RaftsmanQueueBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, group: emails, topic: emails}
+            exp_annotations: {summary: "A job of group emails in emails has been due for 15m 0s: check the workers", runbook: raftsman docs RaftsmanQueueBehind}
+      - eval_time: 25m
+        alertname: RaftsmanQueueBacklogGrows
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, group: emails, topic: emails}
+            exp_annotations: {summary: "The backlog of group emails in emails keeps growing: add workers", runbook: raftsman docs RaftsmanQueueBacklogGrows}

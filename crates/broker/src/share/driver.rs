@@ -222,6 +222,10 @@ impl Driver {
     /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
     /// the change and write dead letters.
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
+        let failed = inner.kept.machine_mut().take_failed_attempts();
+        if !failed.is_empty() {
+            self.outcomes.add_failed_attempts(self.at.partition, &failed, Instant::now());
+        }
         if let Some(abandoned) = inner.kept.machine_mut().take_abandoned() {
             self.outcomes.add_failed(Failure::Abandoned, abandoned.records, Instant::now());
             self.shared.abandoned.add(&self.shared.image(), (self.key.group.clone(), self.at), abandoned);

@@ -8,7 +8,7 @@
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
 //! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`,
-//! `outcomes`, `retention`, `expiry`.
+//! `outcomes`, `streak`, `retention`, `expiry`.
 
 mod abandoned;
 mod backlog;
@@ -28,6 +28,7 @@ mod retention;
 mod session_partitions;
 pub(crate) mod sessions;
 mod settings;
+mod streak;
 mod waiting;
 
 use std::collections::HashMap;
@@ -51,6 +52,7 @@ pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::{LOAD_TIMEOUT, PreviousBackoffs, Shared};
 pub use metrics::AcknowledgedRecords;
+pub use outcomes::JobCounts;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
 pub(crate) use reading::{AcquiredBatches, PartitionFetch};

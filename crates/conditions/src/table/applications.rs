@@ -2,6 +2,9 @@
 
 use crate::Line::{Advice, Each, Labelled, Summary};
 
+/// A queue is failing only if at least this many different jobs fail.
+pub const MIN_FAILING_JOBS: usize = 10;
+
 kinds! {
     QUEUE_BLOCKED = Problem "queues" "A queue is blocked" {
         line: Labelled("Queue blocked"),
@@ -13,11 +16,18 @@ kinds! {
         line: Each("Jobs failing"),
         remedy: "Read the workers' logs, and fix or stop the workers. Then run `raftsman queues redrive`",
         page: "operating-queues#failing-jobs",
+        causes: &[&NO_WORKERS],
+        alerts: &["RaftsmanJobsFailing"],
     }
     SHARE_SESSIONS_EXHAUSTED = Critical "share-sessions" "A broker rejects new workers" {
         line: Each("Workers rejected"),
         remedy: "Stop the workers that you do not need, or raise `group.share.max.share.sessions`",
         page: "share-groups#settings",
+    }
+    JOBS_FAILING_ON_NODE = Warning "jobs-failing-on-node" "Every job of a queue fails on one broker" {
+        remedy: "Read the workers' logs. Look for a key or a partition that the failed jobs have in common",
+        page: "operating-queues#failing-jobs",
+        causes: &[&NO_WORKERS],
     }
     JOBS_DIED = Warning "jobs-died" "Some jobs have become dead letters" {
         remedy: "Read the dead letters and the workers' logs. Then run `raftsman queues redrive`",

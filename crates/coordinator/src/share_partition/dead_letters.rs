@@ -1,6 +1,10 @@
+use std::ops::Range;
+
 use raftsman_types::Offset;
 
 use super::{Kind, Limits, SharePartition, Span, Status};
+
+const MAX_FAILED_RANGES: usize = 32;
 
 /// Consecutive records that will not be redelivered, and must be written to the group's dead-letter topic (KIP-1191).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,10 +40,19 @@ impl SharePartition {
         self.abandoned.take()
     }
 
+    /// Returns the first ranges of records that were released, rejected or timed out since the last call.
+    pub fn take_failed_attempts(&mut self) -> Vec<Range<Offset>> {
+        std::mem::take(&mut self.failed_attempts)
+    }
+
     /// Like `transition`, for records whose delivery has failed. Those that it finishes count as abandoned.
     pub(super) fn fail(&mut self, first: Offset, last: Offset, next: &dyn Fn(&Span) -> Option<Status>) {
         let before = self.spans.count(Kind::Finished);
+        let acquired = self.acquired_count();
         self.transition(first, last, next);
+        if self.acquired_count() < acquired && self.failed_attempts.len() < MAX_FAILED_RANGES {
+            self.failed_attempts.push(first.max(self.start)..last + 1);
+        }
         let records = self.spans.count(Kind::Finished).abs_diff(before);
         if records > 0 {
             Abandoned { records, first, last }.add_to(&mut self.abandoned);

@@ -33,6 +33,7 @@ mod tests;
 mod waiting;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::time::Duration;
 
 use raftsman_protocol::Str;
@@ -124,6 +125,7 @@ pub struct SharePartition {
     /// See [`WaitingSummary::removed`].
     removed: u64,
     abandoned: Option<Abandoned>,
+    failed_attempts: Vec<Range<Offset>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]

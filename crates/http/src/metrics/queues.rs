@@ -13,6 +13,7 @@ use super::table::*;
 pub(super) fn write(page: &mut Page, broker: &BrokerState, logs: &[ReplicaMeasures]) {
     backlogs(page, broker);
     jobs(page, broker);
+    outcomes(page, broker);
     dead_letters(page, broker, logs);
     share_partitions(page, broker);
     page.value(&SHARE_WAITING_REMOVED, broker.share.removed_waiting_records());
@@ -33,6 +34,9 @@ fn backlogs(page: &mut Page, broker: &BrokerState) {
     }
     for (labels, age) in labelled.iter().filter_map(|(labels, backlog)| Some((labels, backlog.oldest_due_age?))) {
         page.sample_of(&SHARE_OLDEST_DUE, labels, age.as_secs_f64());
+    }
+    for (labels, age) in labelled.iter().filter_map(|(labels, backlog)| Some((labels, backlog.oldest_age?))) {
+        page.sample_of(&SHARE_OLDEST_UNFINISHED, labels, age.as_secs_f64());
     }
     for (labels, backlog) in &labelled {
         page.sample_of(&SHARE_PENDING_DEAD_LETTERS, labels, backlog.pending_dead_letters);
@@ -62,6 +66,26 @@ fn jobs(page: &mut Page, broker: &BrokerState) {
             let labels = [Label::Text(&group), Label::Text(&topic.name), at.partition.into(), state.into()];
             page.sample(&SHARE_JOBS, labels, count);
         }
+    }
+}
+
+fn outcomes(page: &mut Page, broker: &BrokerState) {
+    let image = broker.metadata.load();
+    let mut labelled = Vec::new();
+    for ((group, topic), counts) in broker.share.job_counts() {
+        let Some(topic) = image.topic(topic).filter(|topic| image.has_jobs(&group, topic)) else { continue };
+        if broker.config.lag_groups.matches(&group) && broker.config.lag_topics.matches(&topic.name) {
+            labelled.push((Page::labels(&SHARE_ACCEPTED, [Label::Text(&group), Label::Text(&topic.name)]), counts));
+        }
+    }
+    for (labels, counts) in &labelled {
+        page.sample_of(&SHARE_ACCEPTED, labels, counts.accepted);
+    }
+    for (labels, counts) in &labelled {
+        page.sample_of(&SHARE_FAILING, labels, counts.failing);
+    }
+    for (labels, counts) in &labelled {
+        page.sample_of(&SHARE_DEAD_LETTERS_WRITTEN, labels, counts.dead_letters);
     }
 }
 

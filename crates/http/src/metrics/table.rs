@@ -329,6 +329,15 @@ metrics! {
         SHARE_OLDEST_DUE = Gauge "raftsman_share_oldest_due_age_seconds" ["group", "topic", "partition"]
             "Time since the first unfinished record that is due for delivery became due, based on its timestamp. 0 if \
              no record is due. A record is not due during its retry backoff. Absent while the time is unknown.";
+        SHARE_OLDEST_UNFINISHED = Gauge "raftsman_share_oldest_unfinished_age_seconds" ["group", "topic", "partition"]
+            "Like `raftsman_share_oldest_due_age_seconds`, but including the records in their retry backoff.";
+        SHARE_ACCEPTED = Counter "raftsman_share_accepted_jobs_total" ["group", "topic"]
+            "Jobs of a queue that workers have accepted on this broker.";
+        SHARE_FAILING = Gauge "raftsman_share_failing_jobs" ["group", "topic"]
+            "Different jobs, up to 10, that have failed on this broker since the last success. 0 until attempts have \
+             failed for 20 seconds.";
+        SHARE_DEAD_LETTERS_WRITTEN = Counter "raftsman_share_written_dead_letters_total" ["group", "topic"]
+            "Dead letters that this broker has written for the jobs in `topic`.";
         SHARE_PENDING_DEAD_LETTERS = Gauge "raftsman_share_pending_dead_letters" ["group", "topic", "partition"]
             "Failed records that are not in the dead-letter topic yet.";
         SHARE_ABANDONED = Counter "raftsman_share_abandoned_records_total" ["group", "topic", "partition"]

@@ -54,6 +54,17 @@ fn members_share_the_records_and_finish_them() {
 }
 
 #[test]
+fn releases_rejections_and_timeouts_are_failed_attempts() {
+    let mut partition = partition();
+    acquire(&mut partition, "a", 5, &[(10, 14)]);
+    let kinds = vec![Acknowledgement::Accept, Acknowledgement::Release, Acknowledgement::Reject];
+    partition.acknowledge(at(1), &LIMITS, "a", &[AcknowledgedBatch { first: 10, last: 12, kinds }]).unwrap();
+    partition.expire(at(40), &LIMITS);
+    assert_eq!(partition.take_failed_attempts(), [11..12, 12..13, 13..15]);
+    assert_eq!(partition.take_failed_attempts(), []);
+}
+
+#[test]
 fn only_what_can_be_acquired_has_to_be_read() {
     let mut partition = partition();
     assert_eq!([1, 30, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 30, 100]);

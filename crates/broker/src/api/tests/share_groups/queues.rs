@@ -178,6 +178,19 @@ async fn a_job_in_its_backoff_is_not_due_but_still_ages() {
 }
 
 #[tokio::test]
+async fn accepted_jobs_are_counted_from_zero() {
+    let sole = leader_with(BACKOFF, "300000").await;
+    let accepted = || Vec::from_iter(sole.broker.state.share.job_counts().values().map(|counts| counts.accepted));
+    reset_offset(&sole, 3).await;
+    schedule(&sole, &[-5]).await;
+    backlog(&sole).await;
+    assert_eq!(accepted(), [0]);
+    fetch(&sole, "a", 0).await;
+    assert_eq!(acknowledge(&sole, "a", 1, 3, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(accepted(), [1]);
+}
+
+#[tokio::test]
 async fn due_jobs_without_a_worker_are_a_warning_after_a_while() {
     let sole = leader_with(BACKOFF, "1").await;
     let state = &sole.broker.state;

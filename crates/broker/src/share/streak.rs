@@ -1,0 +1,68 @@
+//! Decides whether failed attempts show that a queue's workers are broken, rather than a few of its jobs.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use raftsman_conditions::table::MIN_FAILING_JOBS;
+use raftsman_types::Offset;
+
+/// However many brokers share a queue, one of them reports a streak only with this many different jobs.
+const MIN_JOBS_PER_LEADER: usize = 3;
+/// Attempts must fail in this many rounds, so that a bad batch and a straggler are not enough.
+const MIN_ROUNDS: u32 = 3;
+const ROUND: Duration = Duration::from_secs(10);
+/// A streak ends after this time without a failure. It exceeds the usual job timeouts.
+const MAX_PAUSE: Duration = Duration::from_secs(90);
+
+/// Failed attempts without a success between them.
+#[derive(Clone)]
+pub(super) struct Streak {
+    pub began: Instant,
+    pub attempts: u64,
+    /// The number of jobs that had succeeded before the streak.
+    succeeded: u64,
+    /// The partitions and offsets of the first [`MIN_FAILING_JOBS`] jobs.
+    jobs: BTreeSet<(i32, Offset)>,
+    rounds: u32,
+    round_began: Instant,
+    last_failure: Instant,
+}
+
+impl Streak {
+    pub fn new(succeeded: u64, now: Instant) -> Streak {
+        let jobs = BTreeSet::new();
+        Streak { began: now, attempts: 0, succeeded, jobs, rounds: 1, round_began: now, last_failure: now }
+    }
+
+    pub fn add(&mut self, partition: i32, failed: &[Range<Offset>], now: Instant) {
+        for offsets in failed {
+            self.attempts += offsets.end.abs_diff(offsets.start);
+            for offset in offsets.clone() {
+                if self.jobs.len() == MIN_FAILING_JOBS {
+                    break;
+                }
+                self.jobs.insert((partition, offset));
+            }
+        }
+        if now.duration_since(self.round_began) >= ROUND {
+            self.rounds += 1;
+            self.round_began = now;
+        }
+        self.last_failure = now;
+    }
+
+    pub fn has_ended(&self, succeeded: u64, now: Instant) -> bool {
+        succeeded != self.succeeded || now.duration_since(self.last_failure) >= MAX_PAUSE
+    }
+
+    /// The number of different jobs, up to [`MIN_FAILING_JOBS`]. It is 0 until the streak has lasted.
+    pub fn failing_jobs(&self) -> usize {
+        if self.rounds >= MIN_ROUNDS { self.jobs.len() } else { 0 }
+    }
+
+    /// Whether this broker has seen its share of the failing jobs, if the topic has this many `leaders`.
+    pub fn is_significant(&self, leaders: usize) -> bool {
+        self.failing_jobs() >= MIN_FAILING_JOBS.div_ceil(leaders.max(1)).max(MIN_JOBS_PER_LEADER)
+    }
+}
