@@ -34,7 +34,8 @@ pub(super) fn write_omitted(page: &mut Page, LagReport { omitted, .. }: &LagRepo
     }
 }
 
-pub(super) fn write_replication(page: &mut Page, lags: &ReplicationLags) {
+pub(super) fn write_replication(page: &mut Page, lags: Option<&ReplicationLags>) {
+    let Some(lags) = lags else { return page.value(&MAX_LAG, f64::NAN) };
     match lags.values().flatten().max().unwrap_or(&0) {
         // A known lag takes precedence, because NaN would silence an alert on it.
         0 if lags.values().any(Option::is_none) => page.value(&MAX_LAG, f64::NAN),
@@ -102,11 +103,14 @@ mod tests {
     fn an_unknown_replication_lag_is_never_zero() {
         for (lags, max) in [([Some(0), Some(0)], "0"), ([Some(0), None], "NaN"), ([Some(7), None], "7")] {
             let mut page = Page::default();
-            write_replication(&mut page, &(0..).map(|partition| ("t".into(), partition)).zip(lags).collect());
+            write_replication(&mut page, Some(&(0..).map(|partition| ("t".into(), partition)).zip(lags).collect()));
             let text = page.finish();
             assert!(text.contains(&format!("_maxlag {max}\n")), "{text}");
             assert_eq!(text.contains(r#"partition="1""#), lags[1].is_some(), "{text}");
         }
+        let mut page = Page::default();
+        write_replication(&mut page, None);
+        assert!(page.finish().contains("_maxlag NaN\n"));
     }
 
     #[test]

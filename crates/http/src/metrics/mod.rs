@@ -91,7 +91,7 @@ pub(crate) async fn text(
             None => None,
         }
     };
-    let followers = async { Some(node.broker.as_ref()?.replicas.replication_lags(None).await) };
+    let followers = async { node.broker.as_ref()?.replicas.replication_lags(None).await };
     let conditions = node.conditions.collect(node.node_id, CONDITIONS_TIMEOUT);
     let (groups, controller, lag, followers, conditions) = tokio::join!(groups, controller, lag, followers, conditions);
     let lag = lag.unwrap_or_default();
@@ -115,7 +115,7 @@ pub(crate) async fn text(
         if let Some(broker) = broker {
             broker::write(&mut page, &broker, &groups.unwrap_or_default());
             lag::write_omitted(&mut page, &lag);
-            lag::write_replication(&mut page, &followers.unwrap_or_default());
+            lag::write_replication(&mut page, followers.as_ref());
             clients::write(&mut page, &broker.client_metrics);
             deletion::write(&mut page, &broker.deletion.status.findings());
             backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);

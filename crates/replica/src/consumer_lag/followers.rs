@@ -26,9 +26,11 @@ pub type ReplicationLags = BTreeMap<(Arc<str>, i32), Option<i64>>;
 pub(crate) async fn replication_lags(
     replicas: &Arc<Replicas>,
     wanted: Option<&HashSet<TopicIdPartition>>,
-) -> ReplicationLags {
+) -> Option<ReplicationLags> {
     let core = &replicas.core;
     let (image, me) = (core.image(), core.me());
+    // The image is empty from the start of the process until a controller has responded.
+    image.broker(me)?;
     // Without a controller, the broker does not learn that it has left an ISR.
     let is_isr_current = core.contact.is_live(core.now());
     let mut lags = ReplicationLags::new();
@@ -50,7 +52,7 @@ pub(crate) async fn replication_lags(
     }
     let asked = by_leader.into_iter().map(|(leader, followers)| ask_leader(replicas, &image, leader, followers));
     lags.extend(join_all(asked).await.into_iter().flatten().flatten());
-    lags
+    Some(lags)
 }
 
 /// Returns `None` if the leader does not respond.

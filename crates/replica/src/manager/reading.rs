@@ -110,8 +110,8 @@ impl ReplicaManager {
     }
 
     /// Returns the number of committed records that each follower replica lacks, or each of the `wanted` ones.
-    /// Asks the leaders only for replicas that may be outside the ISR.
-    pub async fn replication_lags(&self, wanted: Option<&HashSet<TopicIdPartition>>) -> ReplicationLags {
+    /// Asks the leaders only for replicas that may be outside the ISR. Returns `None` until the broker has metadata.
+    pub async fn replication_lags(&self, wanted: Option<&HashSet<TopicIdPartition>>) -> Option<ReplicationLags> {
         consumer_lag::replication_lags(&self.inner, wanted).await
     }
 }

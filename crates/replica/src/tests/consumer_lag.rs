@@ -94,7 +94,7 @@ fn a_leader_that_lacks_one_partition_is_still_asked_for_others() {
 fn a_follower_that_receives_nothing_knows_its_lag_until_the_leader_is_gone() {
     let mut cluster = Cluster::start(3, 1);
     let lags = |cluster: &Cluster, broker| {
-        Vec::from_iter(cluster.block_on(broker, cluster.manager(broker).replication_lags(None)).into_values())
+        Vec::from_iter(cluster.block_on(broker, cluster.manager(broker).replication_lags(None)).unwrap().into_values())
     };
     // Only broker 3 believes that it has a replica, so the leader rejects its subscription.
     cluster.controller.change_partition(|partition| {
@@ -114,6 +114,8 @@ fn a_follower_that_receives_nothing_knows_its_lag_until_the_leader_is_gone() {
     assert_eq!(lags(&cluster, 1), []);
     cluster.kill(1);
     await_condition("the lag is unknown", || lags(&cluster, 3) == [None]);
+    let starting = cluster.open(4);
+    assert_eq!(cluster.block_on(3, starting.manager.replication_lags(None)), None, "it has no metadata yet");
 }
 
 #[test]

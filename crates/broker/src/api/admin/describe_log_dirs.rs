@@ -32,7 +32,7 @@ pub async fn handle(
         Some(wanted) => ctx.state.replicas.describe_directories_with(wanted),
         None => ctx.state.replicas.describe_directories(),
     };
-    let results = directories.iter().map(|directory| describe(directory, &lags)).collect();
+    let results = directories.iter().map(|directory| describe(directory, lags.as_ref())).collect();
     Ok(DescribeLogDirsResponse { results, ..Default::default() })
 }
 
@@ -44,7 +44,7 @@ fn resolve(image: &MetadataImage, topics: &[DescribableLogDirTopic]) -> HashSet<
         .collect()
 }
 
-fn describe(directory: &DirectoryDescription, lags: &ReplicationLags) -> DescribeLogDirsResult {
+fn describe(directory: &DirectoryDescription, lags: Option<&ReplicationLags>) -> DescribeLogDirsResult {
     let log_dir = Str::from(directory.path.display().to_string());
     if directory.is_offline {
         let error_code = ErrorCode::KafkaStorageError.code();
@@ -52,7 +52,8 @@ fn describe(directory: &DirectoryDescription, lags: &ReplicationLags) -> Describ
     }
     let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
     for replica in &directory.replicas {
-        let behind_leader = lags.get(&(replica.topic.clone(), replica.partition)).filter(|_| !replica.is_future);
+        let at = (replica.topic.clone(), replica.partition);
+        let behind_leader = lags.map_or(Some(&None), |lags| lags.get(&at)).filter(|_| !replica.is_future);
         let partition = DescribeLogDirsPartition {
             partition_index: replica.partition,
             partition_size: bytes(replica.size_bytes),
@@ -92,7 +93,7 @@ mod tests {
             is_cordoned: false,
             replicas: Vec::new(),
         };
-        let described = describe(&failed, &ReplicationLags::new());
+        let described = describe(&failed, Some(&ReplicationLags::new()));
         assert_eq!((described.error_code, &*described.log_dir), (ErrorCode::KafkaStorageError.code(), "/gone"));
         assert_eq!((described.topics.len(), described.total_bytes, described.usable_bytes), (0, -1, -1));
     }
