@@ -108,6 +108,32 @@ fn a_stopped_group_has_lag_in_a_partition_without_an_offset() {
 }
 
 #[test]
+fn a_stopped_group_has_lag_in_its_last_subscription_and_a_standalone_consumer_only_in_its_partitions() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 1);
+    tools.create_topic("refunds", 2, 1);
+    let script = r#"echo a | "$0" produce orders; "$0" consume orders -g billing -n 1
+        seq 5 | "$0" produce refunds -p 1
+        "$0" kafka-console-consumer --topic refunds --group billing --from-beginning --max-messages 1 \
+            --consumer-property enable.auto.commit=false
+        "$0" kafka-consumer-groups --reset-offsets --group standalone --topic refunds:0 --to-latest --execute"#;
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", script]).arg(raftsman_binary()).env("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers());
+    let output = shell.output().expect("a shell can be started");
+    assert!(output.status.success(), "{output:?}");
+    let lag = |group| {
+        let described = tools.run("groups", &["describe", group, "--json"]).expect("the group is described");
+        let described: Value = serde_json::from_str(&described).expect("the output is JSON");
+        json!([described["lag"], described["max_lag"]])
+    };
+    assert_eq!([lag("billing"), lag("standalone")], [json!([null, 5]), json!([0, null])]);
+    let deletion = ["--delete-offsets", "--group", "billing", "--topic", "refunds"];
+    tools.run("kafka-consumer-groups", &deletion).expect("the offsets are deleted");
+    assert_eq!(lag("billing"), json!([0, null]));
+}
+
+#[test]
 fn the_lag_before_a_long_aborted_or_an_open_transaction_is_told_apart() {
     let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     let (tools, at) = (cluster.tools(), TopicPartition { topic: "orders".into(), partition: 0 });

@@ -70,25 +70,30 @@ impl Group {
         assigned.chain(self.committed.keys()).chain(self.unfinished.keys()).chain(&self.coverage.uncommitted).collect()
     }
 
-    /// Whether the group may never commit an offset for the partition. Consumers that assign their own partitions
-    /// leave the protocol type empty, and need not read a whole topic.
+    /// Whether this is a group of Kafka's console consumer that may never commit an offset for the partition.
     pub fn may_ignore(&self, at: &TopicPartition) -> bool {
-        let GroupDescription { protocol_type, group_id, .. } = &self.described;
-        (protocol_type.is_empty() || group_id.starts_with(CONSOLE_CONSUMER_PREFIX)) && !self.committed.contains_key(at)
+        self.described.group_id.starts_with(CONSOLE_CONSUMER_PREFIX) && !self.committed.contains_key(at)
+    }
+
+    /// Whether the consumers have committed nothing at all. They may keep their positions elsewhere, or need none.
+    pub fn has_never_committed(&self) -> bool {
+        self.kind != Kind::Share && self.committed.is_empty()
     }
 
     /// The topics whose partitions all count for the lag. A stable group's offsets may be from an earlier subscription.
-    fn topics(&self) -> BTreeSet<&str> {
-        let assigned = self.described.members.iter().flat_map(|member| &member.assignment);
-        let committed = self.committed.keys().filter(|_| self.described.state != "Stable");
-        assigned.chain(committed).map(|at| &*at.topic).collect()
+    /// Consumers that assign their own partitions leave the protocol type empty, and need not read a whole topic.
+    pub(crate) fn topics(&self) -> BTreeSet<&str> {
+        let GroupDescription { members, state, protocol_type, last_subscription, .. } = &self.described;
+        let assigned = members.iter().flat_map(|member| &member.assignment);
+        let committed = self.committed.keys().filter(|_| state != "Stable" && !protocol_type.is_empty());
+        assigned.chain(committed).map(|at| &*at.topic).chain(last_subscription.iter().map(String::as_str)).collect()
     }
 
     /// `inputs` are the topics of a streams group's topology.
     async fn find_uncommitted(&self, client: &Client, inputs: &[String]) -> Result<Coverage, ClientError> {
         let mut topics = self.topics();
         topics.extend(inputs.iter().map(String::as_str));
-        let mut coverage = Coverage::default();
+        let mut coverage = Coverage { has_hidden_topics: self.described.has_hidden_topics, ..Coverage::default() };
         if topics.is_empty() || self.kind == Kind::Share || self.redriven_queue().is_some() {
             return Ok(coverage);
         }
@@ -223,6 +228,7 @@ fn of_streams(group: StreamsGroupDescription) -> GroupDescription {
         state: group.state,
         protocol_type: "streams".to_owned(),
         assignor: group.assignor.unwrap_or_default(),
+        ..GroupDescription::default()
     }
 }
 
@@ -239,8 +245,7 @@ mod tests {
                 coordinator: 1,
                 state: "Empty".to_owned(),
                 protocol_type: protocol_type.to_owned(),
-                assignor: String::new(),
-                members: Vec::new(),
+                ..GroupDescription::default()
             };
             let group = Group {
                 kind: Kind::Consumer,

@@ -246,7 +246,7 @@ impl Stalls {
                 });
                 let new = Backlog { committed, member_id, blocking_transaction, end, since_ms: None };
                 let mut backlog = unchanged.cloned().unwrap_or(new);
-                if committed.is_some() || end > backlog.end || was_empty {
+                if !group.has_never_committed() && (committed.is_some() || end > backlog.end || was_empty) {
                     backlog.since_ms.get_or_insert(now_ms);
                 }
                 backlogs.insert(at.clone(), backlog);

@@ -163,6 +163,24 @@ tests:
           - exp_labels: {severity: info, abandoned: "true", namespace: a, consumergroup: forgotten, topic: orders}
             exp_annotations: {summary: "Consumer lag: group forgotten is 15m 0s behind in orders", runbook: raftsman docs RaftsmanConsumerBehind}
 
+  - name: only a stopped group's unknown lag is reported
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_consumergroup_uncommitted_records{namespace="a", instance="kafka-0", consumergroup="crashed", topic="orders", partition="1"}', values: 500x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="crashed"}', values: 0+60x15}
+      - {series: 'raftsman_consumergroup_uncommitted_records{namespace="a", instance="kafka-0", consumergroup="running", topic="orders", partition="1"}', values: 500x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="running"}', values: 0x15}
+      - {series: 'raftsman_consumergroup_uncommitted_records{namespace="a", instance="kafka-0", consumergroup="known", topic="orders", partition="1"}', values: 500x15}
+      - {series: 'kafka_consumergroup_lag{namespace="a", instance="kafka-0", consumergroup="known", topic="orders", partition="1"}', values: 500x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="known"}', values: 0+60x15}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: RaftsmanConsumerLagUnknown, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RaftsmanConsumerLagUnknown
+        exp_alerts:
+          - exp_labels: {severity: info, namespace: a, consumergroup: crashed, topic: orders}
+            exp_annotations: {summary: "Stopped group crashed may have up to 500 unread records in partitions of orders without a committed offset", runbook: raftsman docs RaftsmanConsumerLagUnknown}
+
   - name: an application that has been down for more than a day is still a warning
     interval: 4m
     input_series:

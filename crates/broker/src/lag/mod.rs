@@ -30,8 +30,6 @@ const TIME_LIMIT: Duration = Duration::from_secs(2);
 /// because the wait for one silent leader takes as long.
 const IDLE_TIME_LIMIT: Duration = Duration::from_secs(1);
 const LARGE_PAGE_OFFSETS: usize = 200_000;
-/// The groups that Kafka's console consumer makes up commit nothing.
-const CONSOLE_CONSUMER_PREFIX: &str = "console-consumer-";
 
 #[derive(Debug, Default)]
 pub struct LagReport {
@@ -99,7 +97,7 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     let mut capacity = limit.map_or(usize::MAX, |limit| limit as usize);
     let earlier = Arc::clone(&state.lag_memory.0.lock());
     let mut watches = Watches::default();
-    let candidates = candidates(state, &image, &earlier);
+    let candidates = candidates(state, &image);
     let total: usize = candidates.iter().map(|group| group.offsets).sum();
     let mut survey = LagSurvey::in_parts(total.min(capacity).div_ceil(BATCH_OFFSETS));
     let (mut report, mut batch, mut batched) = (LagReport::default(), Vec::new(), 0);
@@ -142,20 +140,17 @@ struct ReadTopic<'a> {
     is_whole: bool,
 }
 
-/// The selected topics that a group has offsets for or subscribes to. Members take their subscriptions with them when
-/// they leave, so the topics that were being watched remain.
+/// The selected topics that a group has offsets for or subscribes to.
 fn topics_of<'a>(
     state: &BrokerState,
     image: &'a MetadataImage,
     group: &StoredGroup,
-    watches: Option<&GroupWatches>,
 ) -> BTreeMap<&'a str, ReadTopic<'a>> {
     let subscribed = group.subscribed_topics();
     let is_subscription_current = subscribed.is_some() && group.has_members();
     let by_name = |name: &Str| image.topic_by_name(name);
     let committed = group.offsets.keys().filter_map(by_name).map(|topic| (topic, !is_subscription_current));
-    let watched = watches.filter(|_| !is_subscription_current).into_iter().flat_map(BTreeMap::keys);
-    let whole = subscribed.iter().flatten().filter_map(by_name).chain(watched.filter_map(|id| image.topic(*id)));
+    let whole = subscribed.iter().flatten().filter_map(by_name);
     let all = committed.chain(whole.map(|topic| (topic, true)));
     let selected = all.filter(|(topic, _)| state.config.lag_topics.matches(&topic.name));
     let mut topics = BTreeMap::new();
@@ -178,7 +173,7 @@ fn now_ms() -> i64 {
 }
 
 /// The groups that read selected topics, the most important first.
-fn candidates(state: &BrokerState, image: &MetadataImage, watches: &Watches) -> Vec<Candidate> {
+fn candidates(state: &BrokerState, image: &MetadataImage) -> Vec<Candidate> {
     let mut candidates = Vec::new();
     state.coordinator.visit_groups(|name, group| {
         if name.ends_with(JOURNAL_SUFFIX) || !state.config.lag_groups.matches(name) {
@@ -188,7 +183,7 @@ fn candidates(state: &BrokerState, image: &MetadataImage, watches: &Watches) -> 
             true => topic.image.partitions.len(),
             false => group.offsets.get(name).map_or(0, BTreeMap::len),
         };
-        let offsets = topics_of(state, image, group, watches.of(name)).into_iter().map(count).sum();
+        let offsets = topics_of(state, image, group).into_iter().map(count).sum();
         if offsets > 0 {
             let last_commit_ms = (!group.has_members()).then(|| Reverse(activity(group).since_ms));
             candidates.push(Candidate { last_commit_ms, name: name.clone(), offsets });
@@ -207,10 +202,11 @@ fn positions(
     watches: Option<&GroupWatches>,
     mut capacity: usize,
 ) -> Vec<Positions> {
-    let is_commit_expected = group.subscribed_topics().is_some() && !name.starts_with(CONSOLE_CONSUMER_PREFIX);
+    // Consumers that have never committed may keep their positions elsewhere, or need none.
+    let is_commit_expected = !group.offsets.is_empty() && group.subscribed_topics().is_some();
     let activity = is_commit_expected.then(|| activity(group));
     let mut all = Vec::new();
-    for (topic_name, ReadTopic { image: topic, is_whole }) in topics_of(state, image, group, watches) {
+    for (topic_name, ReadTopic { image: topic, is_whole }) in topics_of(state, image, group) {
         // An offset may belong to a deleted topic with the same name.
         let offsets = group.offsets.get(topic_name).into_iter().flatten().filter(|(partition, value)| {
             [TopicId::ZERO, topic.id].contains(&TopicId(value.topic_id)) && topic.partition(**partition).is_some()

@@ -89,6 +89,8 @@ fn description(coordinator: i32, group: &DescribedGroup) -> ConsumerGroupDescrip
             protocol_type: "consumer".to_owned(),
             assignor: group.assignor_name.to_string(),
             members: group.members.iter().map(member).collect(),
+            last_subscription: group.last_subscription.iter().map(ToString::to_string).collect(),
+            has_hidden_topics: group.has_hidden_topics,
         },
         epoch: group.group_epoch,
         assignment_epoch: group.assignment_epoch,

@@ -29,7 +29,7 @@ pub struct GroupListing {
     pub group_type: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GroupDescription {
     pub group_id: String,
     /// The coordinator's node ID.
@@ -41,6 +41,10 @@ pub struct GroupDescription {
     /// The name of the partition assignor.
     pub assignor: String,
     pub members: Vec<GroupMember>,
+    /// The topics that the members subscribe to, or last did. Only Raftsman reports them, for consumer groups.
+    pub last_subscription: Vec<String>,
+    /// Whether `last_subscription` omits topics that the user may not describe.
+    pub has_hidden_topics: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -174,5 +178,7 @@ fn description(coordinator: i32, group: &DescribedGroup) -> Result<GroupDescript
         protocol_type: group.protocol_type.to_string(),
         assignor: group.protocol_data.to_string(),
         members: members.collect::<Result<_, ClientError>>()?,
+        last_subscription: group.last_subscription.iter().map(ToString::to_string).collect(),
+        has_hidden_topics: group.has_hidden_topics,
     })
 }

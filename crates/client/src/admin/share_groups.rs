@@ -318,6 +318,7 @@ fn description(coordinator: i32, group: &DescribedGroup) -> ShareGroupDescriptio
             protocol_type: "share".to_owned(),
             assignor: group.assignor_name.to_string(),
             members: group.members.iter().map(member).collect(),
+            ..GroupDescription::default()
         },
     }
 }

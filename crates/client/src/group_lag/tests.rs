@@ -23,6 +23,7 @@ fn observation(partitions: [(Option<i64>, i64); 2]) -> (Group, GroupLags) {
         protocol_type: "consumer".to_owned(),
         assignor: "range".to_owned(),
         members: vec![member],
+        ..GroupDescription::default()
     };
     let (committed, unfinished, waiting, jobs, coverage) = Default::default();
     let mut group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting, jobs, coverage };
@@ -106,13 +107,14 @@ fn a_partition_without_an_offset_counts_for_a_stopped_group() {
 }
 
 #[test]
-fn a_consumer_that_assigns_its_partitions_is_not_stalled_in_the_others() {
-    let standalone = |n: i64| {
-        let (mut group, lags) = stopped(n, n);
-        group.described.protocol_type.clear();
-        (group, lags)
-    };
-    assert_eq!(causes(&standalone), []);
+fn whole_topics_count_only_for_consumers_that_subscribe() {
+    let (mut group, _) = stopped(2, 500);
+    group.described.state = "Empty".to_owned();
+    group.described.last_subscription = vec!["refunds".to_owned()];
+    assert_eq!(group.topics(), ["refunds", "t"].into());
+    group.described.protocol_type.clear();
+    group.described.last_subscription.clear();
+    assert!(group.topics().is_empty());
 }
 
 #[test]
@@ -156,7 +158,7 @@ fn a_partition_is_stalled_whatever_the_others_do() {
     assert_eq!(stalled(&|n| observation([(Some(0), n), (Some(0), n / 2)])), [(0, 15_000)]);
     assert_eq!(stalled(&|n| observation([(None, 10 + n), (Some(n), n)])), [(0, 15_000)]);
     assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [], "it may have started at the end");
-    assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [(0, 15_000)]);
+    assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [], "it may never commit");
     assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
 }
 

@@ -201,6 +201,7 @@ mod tests {
             protocol_type: "consumer".to_owned(),
             assignor: "range".to_owned(),
             members: vec![member],
+            ..GroupDescription::default()
         };
         let committed = [(at(0), CommittedOffset { offset: 4, leader_epoch: None })].into();
         let unfinished = [(at(0), 2)].into();

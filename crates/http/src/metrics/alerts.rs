@@ -28,7 +28,10 @@ const WITHOUT_KIND: &[(&[&str], &str)] = &[
         "they need a rate or a history",
     ),
     (&["RaftsmanTransactionHangs", "RaftsmanTransactionHoldsUpCopying"], "they watch one transaction over time"),
-    (&["RaftsmanConsumerBehind", "RaftsmanConsumerOutOfRange"], "how far a group may lag is the application's choice"),
+    (
+        &["RaftsmanConsumerBehind", "RaftsmanConsumerLagUnknown", "RaftsmanConsumerOutOfRange"],
+        "how far a group may lag is the application's choice",
+    ),
 ];
 
 fn path() -> PathBuf {

@@ -219,6 +219,7 @@ mod tests {
             protocol_type: "consumer".to_owned(),
             assignor: "range".to_owned(),
             members: vec![member],
+            ..GroupDescription::default()
         };
         let lines = members(&group, None, true).unwrap().lines();
         let columns: Vec<&str> = lines[1].split_whitespace().collect();

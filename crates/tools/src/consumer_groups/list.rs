@@ -68,8 +68,7 @@ pub async fn find_group(client: &Client, name: &str) -> Result<Option<GroupDescr
         coordinator,
         state: listed.state,
         protocol_type: listed.protocol_type,
-        assignor: String::new(),
-        members: Vec::new(),
+        ..GroupDescription::default()
     }))
 }
 

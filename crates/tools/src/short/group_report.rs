@@ -29,7 +29,7 @@ pub struct StallCheck {
     /// are any, unless their group has no members and commits nothing.
     #[arg(long)]
     check_stalls: bool,
-    /// Also exit with 1 if records wait for a group without members, or an offset is out of range.
+    /// Also exit with 1 if records wait for a group without members or committed offsets, or an offset is out of range.
     #[arg(long, requires = "check_stalls")]
     fail_on_warnings: bool,
 }
@@ -115,12 +115,16 @@ impl Survey {
         let mut problems = Vec::from_iter(group.committed.keys().filter_map(out_of_range));
         let stalls = self.stalls.of(&group.described.group_id);
         problems.extend(stalls.iter().map(|stall| (stall.at.clone(), describe_stall(stall))));
-        if self.check.check_stalls && group.described.members.is_empty() {
+        let why = match group.described.members.is_empty() {
+            true => Some("no offset is committed, and the group has no members"),
+            false => {
+                group.has_never_committed().then_some("the group has committed nothing, so its progress is unknown")
+            }
+        };
+        if let Some(why) = why.filter(|_| self.check.check_stalls) {
             for (at, records) in self.lags.uncommitted_records(group) {
                 if !group.may_ignore(at) && stalls.iter().all(|stall| stall.at != *at) {
-                    let problem =
-                        format!("no offset is committed, and the group has no members; the lag is up to {records}");
-                    problems.push((at.clone(), problem));
+                    problems.push((at.clone(), format!("{why}; the lag is up to {records}")));
                 }
             }
         }

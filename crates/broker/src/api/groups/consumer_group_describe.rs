@@ -9,7 +9,7 @@ use raftsman_protocol::messages::consumer_group_describe::{
 };
 use raftsman_types::ErrorCode;
 
-use super::serves_consumer_groups;
+use super::{last_subscription, serves_consumer_groups};
 use crate::api::group_handlers::{GroupDescription, close_reason, describe_all};
 use crate::api::{BrokerState, CloseReason, Context};
 
@@ -18,7 +18,13 @@ pub async fn handle(
     request: ConsumerGroupDescribeRequest,
     version: i16,
 ) -> Result<ConsumerGroupDescribeResponse, CloseReason> {
-    let groups = describe_all(ctx, request.group_ids, request.include_authorized_operations, version).await?;
+    let mut groups: Vec<DescribedGroup> =
+        describe_all(ctx, request.group_ids, request.include_authorized_operations, version).await?;
+    if request.include_last_subscription {
+        for group in groups.iter_mut().filter(|group| group.error_code == ErrorCode::None.code()) {
+            (group.last_subscription, group.has_hidden_topics) = last_subscription(ctx, &group.group_id);
+        }
+    }
     Ok(ConsumerGroupDescribeResponse { groups, ..Default::default() })
 }
 

@@ -8,6 +8,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup};
 use raftsman_types::ErrorCode;
 
+use super::last_subscription;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
@@ -21,7 +22,12 @@ pub async fn handle(
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = once.map(|group_id| describe(ctx, group_id, with_operations, version));
-    let groups = join_all(described).await.into_iter().collect::<Result<_, CloseReason>>()?;
+    let mut groups = join_all(described).await.into_iter().collect::<Result<Vec<_>, CloseReason>>()?;
+    if request.include_last_subscription {
+        for group in groups.iter_mut().filter(|group| group.error_code == ErrorCode::None.code()) {
+            (group.last_subscription, group.has_hidden_topics) = last_subscription(ctx, &group.group_id);
+        }
+    }
     Ok(DescribeGroupsResponse { groups, ..Default::default() })
 }
 

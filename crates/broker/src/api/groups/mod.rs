@@ -1,6 +1,9 @@
+use raftsman_coordinator::groups::StoredGroup;
 use raftsman_metadata::features;
+use raftsman_protocol::Str;
 
-use super::BrokerState;
+use super::authorize::{Operation, Resource};
+use super::{BrokerState, Context};
 
 pub(super) mod consumer_group_describe;
 pub(super) mod consumer_group_heartbeat;
@@ -28,4 +31,14 @@ pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {
 /// Whether streams groups are served: this broker's settings enable them, and all other brokers support them.
 pub(super) fn serves_streams_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_streams_groups && features::serves_streams_groups(&state.metadata.load())
+}
+
+/// Returns the existing topics of a group's last subscription that the client may describe, and whether there are others.
+fn last_subscription(ctx: &Context, group_id: &str) -> (Vec<Str>, bool) {
+    let subscribed = ctx.state.coordinator.inspect_group(group_id, StoredGroup::subscribed_topics).flatten();
+    let image = ctx.state.metadata.load();
+    let existing = subscribed.into_iter().flatten().filter(|topic| image.topic_by_name(topic).is_some());
+    let (visible, hidden): (Vec<Str>, Vec<Str>) =
+        existing.partition(|topic| ctx.permits(Operation::Describe, Resource::Topic(topic)));
+    (visible, !hidden.is_empty())
 }

@@ -72,6 +72,22 @@ async fn consumer_groups_are_offered_once_finalized_and_known_to_every_broker() 
 }
 
 #[tokio::test]
+async fn an_empty_group_has_its_last_subscription_only_for_clients_that_ask() {
+    let sole = coordinator();
+    assert_eq!(join(&sole).await.error_code, 0);
+    let (group_id, member_id) = (GROUP.into(), "m".into());
+    let leave = ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch: -1, ..Default::default() };
+    assert_eq!(sole.broker.ask(&leave, 1).await.unwrap().error_code, 0);
+    for (include_last_subscription, expected) in [(false, vec![]), (true, vec!["orders"])] {
+        let group_ids = vec![GROUP.into()];
+        let describe = ConsumerGroupDescribeRequest { group_ids, include_last_subscription, ..Default::default() };
+        let described = sole.broker.ask(&describe, 1).await.unwrap().groups.remove(0);
+        assert!(described.members.is_empty());
+        assert_eq!(Vec::from_iter(described.last_subscription.iter().map(|topic| topic.as_str())), expected);
+    }
+}
+
+#[tokio::test]
 async fn a_group_has_settings_of_its_own() {
     let mut sole = coordinator();
     const KEY: &str = "consumer.heartbeat.interval.ms";

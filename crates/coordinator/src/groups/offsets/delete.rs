@@ -26,6 +26,8 @@ pub(crate) fn decide_delete_offsets(
     for topic in &request.topics {
         let error = if is_subscribed(&topic.name) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
         let offsets = stored.state().group(group).and_then(|stored| stored.offsets.get(&topic.name));
+        // Only a tombstone removes a topic from the last subscription.
+        let was_subscribed = stored.state().group(group).is_some_and(|it| it.last_subscription.contains(&topic.name));
         let exists = |partition: i32| {
             let key = RecordKey::Offset(group.clone(), topic.name.clone(), partition);
             offsets.is_some_and(|offsets| offsets.contains_key(&partition)) || stored.is_pending(&key)
@@ -33,7 +35,7 @@ pub(crate) fn decide_delete_offsets(
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for asked in &topic.partitions {
             let partition_index = asked.partition_index;
-            if error == ErrorCode::None && exists(partition_index) {
+            if error == ErrorCode::None && (exists(partition_index) || was_subscribed && offsets.is_none()) {
                 records.push(offset_tombstone(&group.detached(), &topic.name.detached(), partition_index));
             }
             partitions.push(OffsetDeleteResponsePartition { partition_index, error_code: error.code() });

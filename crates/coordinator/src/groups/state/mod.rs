@@ -3,6 +3,7 @@
 
 pub mod consumer;
 pub mod footprint;
+mod last_subscription;
 mod members;
 mod record;
 pub mod share;
@@ -18,6 +19,7 @@ use raftsman_types::Uuid;
 
 use self::consumer::ConsumerGroup;
 use self::footprint::{GROUP_BYTES, membership_bytes, offset_bytes, topic_bytes};
+use self::last_subscription::LastSubscription;
 pub use self::record::{Record, RecordKey, Subject};
 use self::share::ShareGroup;
 use self::streams::StreamsGroup;
@@ -48,6 +50,7 @@ pub struct StoredGroup {
     pub streams: Option<Box<StreamsGroup>>,
     /// The group's committed offsets by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<i32, OffsetCommitValue>>,
+    pub(super) last_subscription: LastSubscription,
     pub(super) membership_bytes: usize,
     pub(super) offset_bytes: usize,
 }
@@ -55,23 +58,29 @@ pub struct StoredGroup {
 impl State {
     /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub fn replay(&mut self, record: &Record) {
+        let Subject::Members(group) = record.subject() else { return self.apply(record) };
+        let ended = self.groups.get(&group).and_then(|stored| LastSubscription::ended_by(record, stored));
         self.apply(record);
-        if let Subject::Members(group) = record.subject() {
-            let after = membership_bytes(record);
-            let before = match after {
-                0 => self.record_bytes.remove(&record.key()),
-                _ => self.record_bytes.insert(record.key(), after),
-            };
-            if let Some(stored) = self.groups.get_mut(&group) {
-                stored.membership_bytes = (stored.membership_bytes + after).saturating_sub(before.unwrap_or(0));
+        let after = membership_bytes(record);
+        let before = match after {
+            0 => self.record_bytes.remove(&record.key()),
+            _ => self.record_bytes.insert(record.key(), after),
+        };
+        if let Some(stored) = self.groups.get_mut(&group) {
+            stored.membership_bytes = (stored.membership_bytes + after).saturating_sub(before.unwrap_or(0));
+            if stored.has_members() || !stored.is_managed() {
+                stored.last_subscription = LastSubscription::default();
+            } else if let Some(ended) = ended {
+                stored.last_subscription = ended;
             }
         }
     }
 
     /// The estimated memory of a group that counts towards `budget`.
     pub(super) fn bytes(&self, group: &str, budget: Budget) -> usize {
-        let part = |stored: &StoredGroup| {
-            if budget == Budget::Offsets { stored.offset_bytes } else { stored.membership_bytes }
+        let part = |stored: &StoredGroup| match budget {
+            Budget::Offsets => stored.offset_bytes,
+            _ => stored.membership_bytes + stored.last_subscription.bytes(),
         };
         self.group(group).map(part).filter(|bytes| *bytes > 0).map_or(0, |bytes| GROUP_BYTES + group.len() + bytes)
     }
@@ -147,6 +156,9 @@ impl State {
                 self.readers.change([(topic.clone(), group.clone())], Delta::Remove);
             }
         }
+        if let Some(stored) = self.groups.get_mut(group).filter(|stored| !stored.offsets.contains_key(topic)) {
+            stored.last_subscription.remove(topic);
+        }
         self.remove_if_empty(group);
     }
 
@@ -202,11 +214,14 @@ impl StoredGroup {
             || self.streams.as_ref().is_some_and(|group| !group.is_empty())
     }
 
-    /// The topics that the members subscribe to, or that the topology reads. `None` if the group is not one of
-    /// subscribing consumers, for example because its consumers assign their own partitions.
+    /// The topics that the members subscribe to, or last did, or that the topology reads. `None` if the group is not
+    /// one of subscribing consumers, for example because its consumers assign their own partitions.
     pub fn subscribed_topics(&self) -> Option<BTreeSet<Str>> {
         if let Some(group) = &self.streams {
             return Some(group.input_topics());
+        }
+        if let topics @ [_, ..] = self.last_subscription.topics() {
+            return Some(topics.iter().cloned().collect());
         }
         if let Some(group) = &self.consumer {
             return Some(group.subscribed_topics());

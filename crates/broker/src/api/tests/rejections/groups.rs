@@ -93,6 +93,8 @@ pub(super) async fn consumer_groups() {
     });
     prepare(&sole.broker, join, 1, |r| r.error_code).await;
     table! { &sole.broker;
+        describe_groups::DescribeGroupsRequest 5 { groups: GROUP, include_last_subscription: true }
+            [Describe T] => |r| r.groups[0].has_hidden_topics && r.groups[0].last_subscription.is_empty();
         consumer_group_describe::ConsumerGroupDescribeRequest 1
             { group_ids: GROUP, include_authorized_operations: true }
             [Describe G] => |r| r.groups[0].error_code == 30;
