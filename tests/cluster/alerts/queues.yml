@@ -155,6 +155,7 @@ tests:
       - {series: 'raftsman_share_accepted_jobs_total{namespace="b", instance="kafka-1", group="emails", topic="emails"}', values: 0+9x9}
       - {series: 'raftsman_share_failing_jobs{namespace="c", instance="kafka-0", group="emails", topic="emails"}', values: 3x9}
     alert_rule_test:
+      - {eval_time: 0m, alertname: RaftsmanJobsFailing, exp_alerts: []}
       - eval_time: 3m
         alertname: RaftsmanJobsFailing
         exp_alerts:
