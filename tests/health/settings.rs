@@ -22,6 +22,21 @@ fn leaked_connections_that_fill_a_listener() {
 }
 
 #[test]
+fn leaked_connections_that_lock_out_the_operator_too() {
+    const LIMIT: usize = 20;
+    let mut oracle = Oracle::prepare(&options(1, &[("listener.name.clients.max.connections", &LIMIT.to_string())]));
+    oracle.add_client_listener("PLAINTEXT");
+    oracle.operator = oracle.operator.at(&oracle.applications.servers);
+    oracle.launch();
+    oracle.stop_applications();
+    let leaked = Vec::from_iter((0..LIMIT).map(|_| TcpStream::connect(&oracle.applications.servers).unwrap()));
+    oracle.start_applications();
+    oracle.expect_error("max.connections");
+    drop(leaked);
+    oracle.expect_recovery();
+}
+
+#[test]
 fn an_exhausted_budget_for_groups() {
     let mut oracle = Oracle::prepare(&options(1, &[]));
     oracle.launch_nodes();

@@ -26,7 +26,7 @@ fn grown_configuration() -> ProcessCluster {
     produce(&cluster, "old");
     let reset = ["--group", "readers", "--topic", TOPIC, "--reset-offsets", "--to-latest", "--execute"];
     run(&cluster, "kafka-consumer-groups", &reset);
-    assert!(!wait_for_health(cluster.node(1), true, &["only one copy", TOPIC]).contains("internal topics"));
+    assert!(!wait_for_health(cluster.node(1), true, &[]).contains("Warning"));
     stop(&mut cluster, 1);
     for (key, value) in grown {
         cluster.node(1).set(key, &value);
@@ -47,7 +47,7 @@ fn one_node_grows_to_three_that_survive_its_loss() {
     run(&cluster, "balance", &advice.split(' ').skip(2).chain(any_disk).collect::<Vec<_>>());
     cluster.tools().wait_until_in_sync("__consumer_offsets", 3);
     cluster.tools().wait_until_in_sync(TOPIC, 1);
-    assert!(!wait_for_health(cluster.node(1), true, &[]).contains("Warning"));
+    assert!(!wait_for_health(cluster.node(1), true, &["only one copy", TOPIC]).contains("internal topics"));
     run(&cluster, "balance", &[&["--min-replication-factor", "3", "--execute"], &any_disk[..]].concat());
     run_commands_of("quorum-changes.md", "Grow from one node to three", &cluster);
     assert!(!wait_for_health(cluster.node(1), true, &["Failures it survives: 1"]).contains("only one copy"));

@@ -118,17 +118,26 @@ fn check(
 }
 
 impl HealthArguments {
-    /// A container's health check is about its own node, whatever cluster the environment names.
+    /// A container's health check is about its own node, whatever cluster the environment or its credentials' file names.
     fn candidates(&self) -> Result<Candidates, Failure> {
         let mut target = self.target.clone();
-        if self.server_only && !target.names_cluster()? {
+        if self.server_only && target.profile.is_none() && !target.connection.has_address() {
+            if target.uses_address_in_file()? {
+                complain!(
+                    "WARN --server-only checks {DEFAULT_SERVER}, not the address in the file. --bootstrap-server selects another node."
+                );
+            }
             target.connection.bootstrap_server = Some(DEFAULT_SERVER.to_owned());
         }
         target.resolve_on_node()
     }
 
     fn timed_out(&self) -> Failure {
-        Failure::Message(format!("no answer within {} ms", self.timeout_ms))
+        Failure::Message(format!(
+            "no answer within {} ms. If the node is running, it may have reached max.connections, or a firewall may \
+             block it. Read its log, or ask another broker with --bootstrap-server",
+            self.timeout_ms
+        ))
     }
 }
 

@@ -1,7 +1,7 @@
 //! What the outside view of `raftsman health` shows: reachability, the quorum and the ISRs.
 
 use super::{
-    CHECK_FAILED, CONDITIONS_UNKNOWN, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN,
+    CHECK_FAILED, CONDITIONS_UNKNOWN, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, HIDDEN,
     INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED, LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING,
 };
 use crate::Line::{Advice, Each, Joined, Labelled, Summary};
@@ -43,7 +43,7 @@ kinds! {
         page: "recovery#the-quorum-is-lost",
         causes: &[
             &BROKER_DOWN, &UNREACHABLE, &UNRESPONSIVE, &DELETION_UNKNOWN, &LINKS_UNKNOWN, &ISR_UNCONFIRMED,
-            &INTERNAL_TOPIC_MISSING,
+            &INTERNAL_TOPIC_MISSING, &HIDDEN, &METADATA_LEVEL,
         ],
     }
     BROKER_DOWN = Problem "fenced" "A broker is down" {

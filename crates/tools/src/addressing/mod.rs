@@ -61,9 +61,9 @@ impl ClusterArguments {
         self.resolve_in(&variable)
     }
 
-    /// Whether the command line names the cluster, so that the environment and the selected profile do not apply.
-    pub fn names_cluster(&self) -> Result<bool, Failure> {
-        Ok(self.profile.is_some() || matches!(self.resolve_in(&|_| None)?.origin, Origin::Flag | Origin::File))
+    /// Whether the address would come from the `--command-config` file, because no flag names the cluster.
+    pub fn uses_address_in_file(&self) -> Result<bool, Failure> {
+        Ok(self.profile.is_none() && self.resolve_in(&|_| None)?.origin == Origin::File)
     }
 
     /// The credentials of a profile go to another address only if flags name both.
@@ -174,8 +174,8 @@ mod tests {
             assert!(resolved.starts_with(expected), "{flags} {set:?}: {resolved}");
         }
         let arguments = |flags: &str| crate::parse::<ClusterArguments>(flags.split_whitespace());
-        let names_cluster = ["", "-b f:1", "--profile b", &file].map(|it| arguments(it).names_cluster().unwrap());
-        assert_eq!(names_cluster, [false, true, true, true]);
+        let uses_file = ["", "-b f:1", "--profile b", &file].map(|it| arguments(it).uses_address_in_file().unwrap());
+        assert_eq!(uses_file, [false, false, false, true]);
         assert_eq!(arguments(&file).resolve_on_node().unwrap().chosen.bootstrap_server.unwrap(), "b:1");
     }
 }
