@@ -160,7 +160,7 @@ impl Survey {
             let produced = self.produced(previous, &at);
             *sample.topics.entry(at.topic.to_string()).or_default() += Point { produced, lag: 0.0 };
         }
-        for group in self.groups.iter().filter(|it| it.redriven_queue().is_none() && !it.has_never_committed()) {
+        for group in self.groups.iter().filter(|group| group.redriven_queue().is_none()) {
             for at in group.partitions().into_iter().filter(|at| !group.may_ignore(at)) {
                 let lag = self.lags.lag(group, at).max.map_or(f64::NAN, |records| records as f64);
                 let topics = sample.groups.entry(group.described.group_id.clone()).or_default();
