@@ -1,6 +1,6 @@
 pub(super) mod api_versions;
-pub(super) mod describe_cluster;
 mod conditions;
+pub(super) mod describe_cluster;
 pub(super) mod describe_integrity;
 pub(super) mod describe_quorum;
 pub(super) mod describe_topic_partitions;

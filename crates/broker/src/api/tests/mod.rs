@@ -121,7 +121,8 @@ impl TestBroker {
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
         let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
-        let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, Handle::current());
+        let transactions =
+            TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
