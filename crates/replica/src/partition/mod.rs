@@ -168,6 +168,7 @@ struct FollowerRole {
 }
 
 impl Partition {
+    // tidy: long because it initializes each field of a partition and of its state
     pub fn new(
         core: Arc<Core>,
         at: TopicIdPartition,

@@ -108,23 +108,22 @@ impl TestBroker {
         let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, Some("test-cluster".into())));
         let session = std::time::Duration::from_millis(config.session_timeout_ms);
         let security = raftsman_net::Security::Plaintext;
+        let peers = Peers::new(config.node_id, security.clone());
         let controller = ControllerClient::new(Handle::current(), broker_status.clone(), Vec::new(), security, session);
         let link = Arc::new(controller.clone());
-        let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
+        let tokio = Handle::current;
+        let replicas = ReplicaManager::open(replicas, vec![directory], link, tokio()).unwrap();
         let metadata = MetadataCache::new(Arc::new(image));
-        let peers = Peers::new(config.node_id, raftsman_net::Security::Plaintext);
         let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
-        let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), Handle::current());
+        let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
-            CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), Handle::current());
+            CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), tokio());
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
         let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
-        let transactions =
-            TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, Handle::current());
-        let share =
-            ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
+        let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio());
+        let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {
@@ -136,7 +135,7 @@ impl TestBroker {
                 &controller,
                 &quotas,
                 create_topic,
-                Handle::current(),
+                tokio(),
             ),
             links,
             deletion: crate::deletion::Deletion::default(),
