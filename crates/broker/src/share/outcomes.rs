@@ -77,8 +77,8 @@ impl Outcomes {
     pub fn add_failed_attempts(&self, partition: i32, failed: &[Range<Offset>], now: Instant) {
         let succeeded = self.succeeded.get();
         let mut streak = self.streak.lock();
-        streak.take_if(|streak| streak.has_ended(succeeded, now));
-        streak.get_or_insert_with(|| Streak::new(succeeded, now)).add(partition, failed, now);
+        let ended = streak.take_if(|streak| streak.has_ended(succeeded, now));
+        streak.get_or_insert_with(|| Streak::new(ended, succeeded, now)).add(partition, failed, now);
     }
 
     pub fn add_failed(&self, failure: Failure, jobs: u64, now: Instant) {
@@ -177,7 +177,8 @@ mod tests {
     use super::*;
 
     /// Each character is what happens in five seconds: `d` and `a` are two jobs that die or are abandoned, `D` is a
-    /// hundred that die, `r` is two new jobs that are released, `p` is the same two again, and `s` is a success.
+    /// hundred that die, `r` is two new jobs that are released, `p` is the same two again, `P` the same hundred,
+    /// and `s` is a success.
     fn kinds_after(events: &str, has_jobs: bool, leaders: i32) -> Vec<&'static str> {
         let outcomes = Outcomes::default();
         let mut now = Instant::now();
@@ -189,6 +190,7 @@ mod tests {
                 'a' => (index * 100, 2, Some(Failure::Abandoned)),
                 'r' => (index * 100, 2, None),
                 'p' => (0, 2, None),
+                'P' => (0, 100, None),
                 _ => {
                     outcomes.add_succeeded((event == 's').into());
                     continue;
@@ -218,6 +220,9 @@ mod tests {
             ("srrrrr", &["jobs-failing"]),
             ("rrrrrs", &[]),
             ("pppppppppppp", &[]),
+            ("PPPPP", &["jobs-failing"]),
+            ("PsPPPPPP", &[]),
+            ("PsPrrrrr", &["jobs-failing"]),
             ("aaaaa", &["jobs-failing", "jobs-abandoned"]),
             ("ddddds", &["jobs-died"]),
             (&format!("ddddd{minute}{minute}"), &["jobs-died"]),

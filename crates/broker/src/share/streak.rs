@@ -1,6 +1,6 @@
 //! Decides whether failed attempts show that a queue's workers are broken, rather than a few of its jobs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
@@ -24,21 +24,40 @@ pub(super) struct Streak {
     succeeded: u64,
     /// The partitions and offsets of the first [`MIN_FAILING_JOBS`] jobs.
     jobs: BTreeSet<(i32, Offset)>,
+    /// For each partition, the offset after the last job that has failed.
+    failed_ends: BTreeMap<i32, Offset>,
+    /// `failed_ends` when the streak began. Earlier jobs failed while others succeeded, so their retries prove nothing.
+    retries_below: BTreeMap<i32, Offset>,
     rounds: u32,
     round_began: Instant,
     last_failure: Instant,
 }
 
 impl Streak {
-    pub fn new(succeeded: u64, now: Instant) -> Streak {
-        let jobs = BTreeSet::new();
-        Streak { began: now, attempts: 0, succeeded, jobs, rounds: 1, round_began: now, last_failure: now }
+    /// `previous` is the streak that has ended last.
+    pub fn new(previous: Option<Streak>, succeeded: u64, now: Instant) -> Streak {
+        let recent = previous.filter(|previous| now.duration_since(previous.last_failure) < MAX_PAUSE);
+        let failed_ends = recent.map(|previous| previous.failed_ends).unwrap_or_default();
+        Streak {
+            began: now,
+            attempts: 0,
+            succeeded,
+            jobs: BTreeSet::new(),
+            retries_below: failed_ends.clone(),
+            failed_ends,
+            rounds: 1,
+            round_began: now,
+            last_failure: now,
+        }
     }
 
     pub fn add(&mut self, partition: i32, failed: &[Range<Offset>], now: Instant) {
         for offsets in failed {
             self.attempts += offsets.end.abs_diff(offsets.start);
-            for offset in offsets.clone() {
+            let end = self.failed_ends.entry(partition).or_default();
+            *end = offsets.end.max(*end);
+            let first_new = self.retries_below.get(&partition).map_or(offsets.start, |end| offsets.start.max(*end));
+            for offset in first_new..offsets.end {
                 if self.jobs.len() == MIN_FAILING_JOBS {
                     break;
                 }

@@ -27,8 +27,11 @@ fn condition(subject: &str, failure: &KeyFailure, has_keys: bool, now: Instant) 
     let KeyFailure { error, is_pending, since, rejects_tokens } = failure;
     let age = now.duration_since(*since);
     let condition = if has_keys && *rejects_tokens {
-        let message =
-            || format!("{subject} rejects OAuth tokens with a new signing key, which it cannot fetch from {error}");
+        let message = || {
+            format!(
+                "{subject} rejects OAuth tokens with an unknown signing key, and cannot fetch the keys from {error}"
+            )
+        };
         (age >= MAX_STALE).then(|| Condition::new(&SIGNING_KEYS_MISSING, message()))
     } else if has_keys {
         let message = || format!("{subject} cannot refresh its OAuth signing keys (JWKS) from {error}");

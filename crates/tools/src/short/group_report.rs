@@ -179,7 +179,8 @@ impl Survey {
             let records: i64 = uncommitted.iter().map(|(_, records)| records).sum();
             let partitions = listed(uncommitted.iter().map(|(at, _)| at), 5);
             complain!(
-                "Group {name} has no committed offset in {partitions}, so its lag there is between 0 and {records}."
+                "Group {name} has no committed offset in {partitions}, so its lag there is between 0 and {records}. \
+                 If the group no longer reads a topic, remove it with kafka-consumer-groups --delete-offsets."
             );
         }
         if group.coverage.has_hidden_topics {
