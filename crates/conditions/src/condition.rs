@@ -17,6 +17,8 @@ pub struct Condition {
     pub topics: Vec<Arc<str>>,
     /// The groups that the message names, likewise.
     pub groups: Vec<Arc<str>>,
+    /// The setting whose limit is concerned. Only conditions that agree in it are summarized as the same.
+    pub setting: Option<String>,
     /// Whether the message ends with a command, to which `raftsman health` appends its connection flags.
     pub ends_with_command: bool,
     /// Replaces the kind's remedy.
@@ -33,6 +35,7 @@ impl Condition {
             node: None,
             topics: Vec::new(),
             groups: Vec::new(),
+            setting: None,
             ends_with_command: false,
             remedy: None,
             age: None,

@@ -20,6 +20,7 @@ impl From<&Condition> for DescribedCondition {
             message: Str::copy_from(&condition.message),
             topics: names(&condition.topics),
             groups: names(&condition.groups),
+            setting: condition.setting.as_deref().map(Str::copy_from),
             ends_with_command: condition.ends_with_command,
             remedy: condition.remedy.as_deref().map(Str::copy_from),
             age_ms: condition.age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX)),
@@ -43,6 +44,7 @@ fn of_described(described: &DescribedCondition) -> Condition {
     Condition {
         topics: names(&described.topics),
         groups: names(&described.groups),
+        setting: described.setting.as_deref().map(str::to_owned),
         ends_with_command: described.ends_with_command,
         remedy: described.remedy.as_deref().map(str::to_owned),
         age: u64::try_from(described.age_ms).ok().map(Duration::from_millis),
@@ -65,6 +67,7 @@ mod tests {
     fn a_condition_arrives_whole_and_an_unknown_one_keeps_its_verdict() {
         let sent = Condition::new(&DISK_HUNG, "run:").with_command("ls").naming_topic("t").naming_group("g");
         let sent = sent.with_remedy("Wait").aged(Duration::from_secs(3)).on_node(4);
+        let sent = Condition { setting: Some("log.dirs".to_owned()), ..sent };
         let unknown = |fails| DescribedCondition { name: "future".into(), fails, ..Default::default() };
         let conditions = vec![DescribedCondition::from(&sent), unknown(true), unknown(false)];
         let node = DescribeIntegrityResponse { node_id: 4, has_conditions: true, conditions, ..Default::default() };

@@ -195,10 +195,10 @@ impl NodeReports {
 fn summarize(conditions: Vec<Condition>) -> Vec<Condition> {
     let mut by_kind = BTreeMap::<_, Vec<Condition>>::new();
     for condition in conditions {
-        by_kind.entry(condition.kind.name).or_default().push(condition);
+        by_kind.entry((condition.kind.name, condition.setting.clone())).or_default().push(condition);
     }
     let mut summarized = Vec::new();
-    for mut all in by_kind.into_values() {
+    for ((_, setting), mut all) in by_kind {
         let kind = all[0].kind;
         let nodes = BTreeSet::from_iter(all.iter().filter_map(|condition| condition.node));
         let may_fail = kind.severity.fails() || kind == &JOBS_FAILING_ON_NODE;
@@ -206,7 +206,8 @@ fn summarize(conditions: Vec<Condition>) -> Vec<Condition> {
         all.retain(|condition| condition.node.is_none_or(|node| !others.contains(&node)));
         summarized.extend(all);
         if !others.is_empty() {
-            summarized.push(Condition::new(kind, format!("the same on nodes {}", listed(others, MAX_NAMED_NODES))));
+            let what = setting.map_or("more of this kind".to_owned(), |setting| format!("the same for {setting}"));
+            summarized.push(Condition::new(kind, format!("{what} on nodes {}", listed(others, MAX_NAMED_NODES))));
         }
     }
     summarized
@@ -275,8 +276,9 @@ fn last_scrub(node: &DescribeIntegrityResponse) -> String {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_conditions::diagnose;
     use raftsman_conditions::table::{BACKUP_FAILING, DISK_HUNG};
+    use raftsman_conditions::{diagnose, integrity};
+    use raftsman_protocol::messages::describe_integrity::DescribedBudget;
 
     use super::*;
 
@@ -322,6 +324,19 @@ mod tests {
     }
 
     #[test]
+    fn budgets_are_summarized_by_their_setting() {
+        let response = |id: i32| {
+            let setting = if id < 8 { "groups.max.bytes" } else { "partitions.max.bytes" };
+            let budget = DescribedBudget { setting: setting.into(), used: 9, limit: 10, ..Default::default() };
+            let figures = DescribeIntegrityResponse { node_id: id, budgets: vec![budget], ..Default::default() };
+            (id, node(id, &integrity::conditions(&figures)))
+        };
+        let lines = lines(&NodeReports::of(&(1..=8).map(response).collect(), &BTreeMap::new(), ""));
+        assert_eq!(lines[5], "Warning: the same for groups.max.bytes on nodes 6, 7");
+        assert!(lines[6].contains("on node 8") && lines[6].ends_with("partitions.max.bytes"), "{lines:#?}");
+    }
+
+    #[test]
     fn sixty_nodes_with_the_same_findings_take_few_lines() {
         let response = |id: i32| match id <= 20 {
             true => (id, Response::Unreachable(String::new())),
@@ -330,7 +345,9 @@ mod tests {
         let reports = NodeReports::of(&(1..=60).map(response).collect(), &BTreeMap::new(), "");
         let lines = lines(&reports);
         assert_eq!(lines.len(), 12, "{lines:#?}");
-        assert!(lines[11].starts_with("Warning: the same on nodes 26, ") && lines[11].ends_with("and 25 more"));
+        assert!(
+            lines[11].starts_with("Warning: more of this kind on nodes 26, ") && lines[11].ends_with("and 25 more")
+        );
         let scrubs = &reports.checked.notes[0];
         assert!(scrubs.contains("node 60,") && scrubs.ends_with("and 35 more"), "{scrubs}");
     }

@@ -57,7 +57,8 @@ pub(super) fn describe(node_id: i32, budget: &DescribedBudget, all: &[DescribedB
             cause.client_id.as_str()
         ),
     };
-    Some(Condition::new(kind, format!("{what} on node {node_id} use {usage}.{client} {remedy}, or raise {setting}")))
+    let message = format!("{what} on node {node_id} use {usage}.{client} {remedy}, or raise {setting}");
+    Some(Condition { setting: Some(setting.to_string()), ..Condition::new(kind, message) })
 }
 
 #[cfg(test)]

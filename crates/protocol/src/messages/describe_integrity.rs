@@ -176,7 +176,7 @@ impl Message for DescribeIntegrityResponse {
                 0 => value.budgets = r.array(true, 23, |r| DescribedBudget::decode(r, version))?,
                 5 => value.findings = r.array(true, 3, |r| DescribedFinding::decode(r, version))?,
                 6 => value.has_conditions = r.bool()?,
-                7 => value.conditions = r.array(true, 16, |r| DescribedCondition::decode(r, version))?,
+                7 => value.conditions = r.array(true, 17, |r| DescribedCondition::decode(r, version))?,
                 8 => value.error_message = r.nullable_string(true)?,
                 9 => value.controllers = r.array(true, 4, Reader::i32)?,
                 _ => r.skip_tagged_field(end)?,
@@ -465,6 +465,8 @@ pub struct DescribedCondition {
     pub remedy: Option<Str>,
     /// Version 0, default -1.
     pub age_ms: i64,
+    /// Version 0, nullable, default null.
+    pub setting: Option<Str>,
 }
 
 impl Default for DescribedCondition {
@@ -478,6 +480,7 @@ impl Default for DescribedCondition {
             ends_with_command: false,
             remedy: None,
             age_ms: -1,
+            setting: None,
         }
     }
 }
@@ -493,6 +496,7 @@ impl DescribedCondition {
             ends_with_command: r.bool()?,
             remedy: r.nullable_string(true)?,
             age_ms: r.i64()?,
+            setting: r.nullable_string(true)?,
         };
         r.skip_tagged_fields()?;
         Ok(value)
@@ -507,6 +511,7 @@ impl DescribedCondition {
         w.bool(self.ends_with_command);
         w.nullable_string(self.remedy.as_ref(), true)?;
         w.i64(self.age_ms);
+        w.nullable_string(self.setting.as_ref(), true)?;
         w.uvarint(0);
         Ok(())
     }
