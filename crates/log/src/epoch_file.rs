@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use raftsman_types::LeaderEpoch;
 
-use crate::atomic_file::{parent, read_rebuildable, write_renamed};
+use crate::atomic_file::{read_rebuildable, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{IoContext, LogError, StorageError};
@@ -14,7 +14,7 @@ pub(crate) const EPOCH_FILE_NAME: &str = "leader-epoch-checkpoint";
 
 /// A log's `leader-epoch-checkpoint` file. Flushes write the file without the log's lock, so their writes can run out
 /// of order. Each write therefore carries an in-memory version number, and a write with an outdated version is skipped.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct EpochFile {
     path: PathBuf,
     versions: Mutex<FileVersions>,
@@ -23,7 +23,6 @@ pub(crate) struct EpochFile {
 #[derive(Debug, Default)]
 struct FileVersions {
     written: u64,
-    durable: u64,
     /// Whether the path may belong to another log by now.
     is_closed: bool,
 }
@@ -60,18 +59,6 @@ impl EpochFile {
                 Ok(None)
             }
         }
-    }
-
-    /// Writes `entries` durably, unless a later version has been written already.
-    pub(crate) fn write(&self, fs: &dyn FileSystem, version: u64, entries: &[EpochEntry]) -> Result<(), StorageError> {
-        self.write_unsynced(fs, version, entries)?;
-        if self.versions().durable < version {
-            self.sync_content(fs)?;
-            let directory = parent(&self.path);
-            fs.sync_directory(directory).sync_context(directory)?;
-            self.mark_durable(version);
-        }
-        Ok(())
     }
 
     /// Writes `entries`, unless this or a later version has been written already. To make the write durable, either
@@ -137,12 +124,6 @@ impl EpochFile {
         }
         let file = fs.open(&self.path, OpenMode::Read).context("open", &self.path)?;
         file.sync_data().sync_context(&self.path)
-    }
-
-    /// Records that this version is durable.
-    pub(crate) fn mark_durable(&self, version: u64) {
-        let mut versions = self.versions();
-        versions.durable = versions.durable.max(version);
     }
 
     fn versions(&self) -> MutexGuard<'_, FileVersions> {

@@ -26,17 +26,9 @@ pub struct FlushTicket {
     /// The value of `Log::generation` when the flush started. A truncation changes it, which invalidates the ticket.
     pub(crate) generation: u64,
     pub(crate) files: Vec<TicketFile>,
-    /// Index and snapshot files of segments rolled since the last flush.
-    pub(crate) side_files: Vec<PathBuf>,
-    /// Set if the log's directory needs an fsync because files were created, renamed or removed. Holds the value of
-    /// `Log::names_changed` when the flush began, so that the log knows which of these changes the flush covers.
-    pub(crate) names: Option<u64>,
-    /// Whether the log's directory is new, so its parent directory must be synced too.
-    pub(crate) is_new: bool,
-    pub(crate) epochs: Option<TicketEpochs>,
+    pub(crate) side_files: TicketSideFiles,
     /// The base offset of the newest segment.
     pub(crate) base_offset: Offset,
-    pub(crate) marker: Arc<FlushMarker>,
     pub(crate) sync_failure: Arc<SyncFailure>,
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
@@ -55,6 +47,18 @@ pub(crate) struct TicketFile {
     /// Appends that are still only in memory (see `Log::defer_writes`). This flush writes them before it syncs the
     /// file.
     pub(crate) writes: Option<DueWrites>,
+}
+
+/// The state of the log's `SideFiles` when the flush began, which tells the log what the flush has covered.
+#[derive(Debug)]
+pub(crate) struct TicketSideFiles {
+    pub(crate) unsynced: Vec<(PathBuf, u64)>,
+    /// The count of changed names, if the log's directory needs an fsync.
+    pub(crate) names: Option<u64>,
+    /// Whether the parent directory needs an fsync.
+    pub(crate) is_new: bool,
+    pub(crate) epochs: Option<TicketEpochs>,
+    pub(crate) marker: Arc<FlushMarker>,
 }
 
 #[derive(Debug)]
@@ -118,25 +122,19 @@ impl FlushTicket {
         let advanced = self.unless_failed(|| self.advance_marker());
         let needs_sync = matches!(advanced, Ok(true));
         if !needs_sync {
-            self.finish(advanced.map(drop));
+            self.outcome.get_or_init(|| advanced.map(drop));
         }
         needs_sync
     }
 
     /// Syncs the log's directory, unless the volume was synced again after [`FlushTicket::on_volume_synced`].
     pub(crate) fn sync_marker(&self, is_volume_synced: bool) {
-        self.finish(if is_volume_synced { Ok(()) } else { self.unless_failed(|| self.storage.sync_directory()) });
-    }
-
-    fn finish(&self, outcome: Result<(), StorageError>) {
-        if let (Some(epochs), Ok(())) = (&self.epochs, &outcome) {
-            epochs.file.mark_durable(epochs.version);
-        }
-        self.outcome.get_or_init(|| outcome);
+        let sync = || self.unless_failed(|| self.storage.sync_directory());
+        self.outcome.get_or_init(|| if is_volume_synced { Ok(()) } else { sync() });
     }
 
     fn advance_marker(&self) -> Result<bool, StorageError> {
-        self.marker.advance(&self.storage, self.generation, self.base_offset, self.upto)
+        self.side_files.marker.advance(&self.storage, self.generation, self.base_offset, self.upto)
     }
 
     fn write_all(&self) -> Result<(), StorageError> {
@@ -145,7 +143,7 @@ impl FlushTicket {
                 writes.write(&**file).context("write", path)?;
             }
         }
-        match &self.epochs {
+        match &self.side_files.epochs {
             Some(epochs) => epochs.file.write_unsynced(&*self.storage.fs, epochs.version, &epochs.entries),
             None => Ok(()),
         }
@@ -166,10 +164,11 @@ impl FlushTicket {
     }
 
     fn sync_files(&self) -> Result<(), StorageError> {
+        let TicketSideFiles { unsynced, names, is_new, epochs, .. } = &self.side_files;
         for file in &self.files {
             file.file.sync_data().map_err(|error| StorageError::of_sync(&file.path, error))?;
         }
-        for path in &self.side_files {
+        for (path, _) in unsynced {
             match self.storage.fs.open(path, OpenMode::Read).and_then(|file| file.sync_data()) {
                 // Retention or a truncation has removed the file.
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
@@ -177,18 +176,15 @@ impl FlushTicket {
                 Ok(()) => {}
             }
         }
-        if let Some(epochs) = &self.epochs {
+        if let Some(epochs) = epochs {
             epochs.file.sync_content(&*self.storage.fs)?;
         }
-        if self.advance_marker()? || self.names.is_some() || self.epochs.is_some() {
+        if self.advance_marker()? || names.is_some() || epochs.is_some() {
             self.storage.sync_directory()?;
         }
-        if self.is_new {
+        if *is_new {
             let above = parent(&self.storage.directory);
             self.storage.fs.sync_directory(above).sync_context(above)?;
-        }
-        if let Some(epochs) = &self.epochs {
-            epochs.file.mark_durable(epochs.version);
         }
         Ok(())
     }

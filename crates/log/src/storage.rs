@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::cold_read::{ColdRead, FileReader, MissingBytes};
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem};
+use crate::fs::{DirectoryEntry, File, FileSystem};
 
 thread_local! {
     /// A reusable, empty slot for recording a page cache miss. Reusing the slot saves an allocation per read.
@@ -53,6 +53,10 @@ impl LogStorage {
     /// Wraps a file in a reader. Within `without_waiting`, the reader returns only data that is already in memory.
     pub(crate) fn reader(&self, file: Arc<dyn File>) -> FileReader {
         FileReader { file, missing: self.missing.clone() }
+    }
+
+    pub(crate) fn list(&self) -> Result<Vec<DirectoryEntry>, StorageError> {
+        self.fs.list(&self.directory).context("list", &self.directory)
     }
 
     /// Makes all files created, renamed and removed so far survive a power cut.

@@ -7,10 +7,9 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use smallvec::SmallVec;
 
 use super::Log;
-use super::partition_files::{snapshot_path, write_snapshot};
 use super::transactions::aborted_transaction;
 use crate::error::{AppendError, LogError, StorageError};
-use crate::producer::{Backlog, SequenceCheck, TransactionMarker};
+use crate::producer::{Backlog, SequenceCheck, TransactionMarker, encode_snapshot};
 use crate::segment::Segment;
 use crate::tail_cache::TailCache;
 
@@ -303,15 +302,9 @@ impl Log {
             }
             expected = header.next_offset();
         }
-        let version = self.epoch_version + u64::from(epochs.is_some() || self.empty_epoch_changed);
-        let entries = epochs.as_ref().unwrap_or(&self.epochs).entries();
-        if self.epoch_file.has(version) {
-            return Ok(());
-        }
-        let written = self.epoch_file.write_unsynced(&*self.storage.fs, version, entries);
+        let written =
+            self.side_files.write_epochs(&self.storage, epochs.as_ref().unwrap_or(&self.epochs), epochs.is_some());
         self.take_offline_unless_transient(written)?;
-        self.epoch_version = version;
-        self.empty_epoch_changed = false;
         if let Some(noted) = epochs {
             self.epochs = noted;
         }
@@ -368,21 +361,20 @@ impl Log {
         active.seal(&self.storage, false)?;
         if writes_snapshot {
             let seal = active.transactions.seal(&self.storage, active.base_offset)?;
-            write_snapshot(&self.storage, base_offset, &self.producers, seal)?;
+            let snapshot = encode_snapshot(&self.producers, base_offset, seal);
+            self.side_files.write_snapshot(&self.storage, base_offset, &snapshot)?;
         }
         if self.config.preallocate {
             active.release_space(&self.storage)?;
         }
         let created = Segment::create(&self.storage, base_offset, now, &self.config)?;
         // All steps above can be retried after an error. The steps below have no transient errors.
-        self.unsynced_side_files.extend(active.index_paths(&self.storage));
-        self.unsynced_side_files.extend(writes_snapshot.then(|| snapshot_path(&self.storage, base_offset)));
+        self.side_files.on_written(active.index_paths(&self.storage));
         if !active.is_dirty() {
             active.close_cold_file();
         }
         self.segments.push(created);
-        self.names_changed += 1;
-        self.create_start_marker()
+        if self.side_files.has_start_marker() { Ok(()) } else { self.record_start() }
     }
 }
 

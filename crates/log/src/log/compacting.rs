@@ -264,7 +264,7 @@ impl Log {
 
     /// Schedules the removal of a deleted segment's `.deleted` files after `file.delete.delay.ms`.
     pub(super) fn schedule_deletion(&mut self, paths: Vec<PathBuf>, now: WallTime) {
-        self.names_changed += 1;
+        self.side_files.on_names_changed();
         let due = WallTime(now.0.saturating_add(self.config.file_delete_delay_ms.max(0)));
         self.deleted.push(DeletedFiles { paths, due });
     }

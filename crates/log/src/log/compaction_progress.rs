@@ -11,8 +11,9 @@ use raftsman_types::Offset;
 
 use super::Log;
 use super::partition_files::PROGRESS_NAME;
-use crate::atomic_file::{read_rebuildable, remove_if_exists, write_renamed};
-use crate::checkpoint::{format_checkpoint, parse_checkpoint};
+use super::side_files::Change;
+use crate::atomic_file::read_rebuildable;
+use crate::checkpoint::parse_checkpoint;
 use crate::compaction::gap_of;
 use crate::error::{ReadError, StorageError};
 use crate::state_file::StoredState;
@@ -35,7 +36,7 @@ impl Log {
 
     /// Returns whether the topic is compacted, or this log may have records from a time when it was.
     pub fn may_be_compacted(&self) -> bool {
-        self.config.compact || self.was_compacted || self.compacted_upto > self.log_start_offset
+        self.config.compact || self.side_files.was_compacted() || self.compacted_upto > self.log_start_offset
     }
 
     /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at
@@ -81,37 +82,23 @@ impl Log {
         let mut end = self.log_end_offset;
         let has_gap =
             |header: &BatchHeader| gap_of(std::mem::replace(&mut end, header.next_offset()), header).is_some();
-        if !self.was_compacted && headers.iter().any(has_gap) {
+        if !self.side_files.was_compacted() && headers.iter().any(has_gap) {
             self.write_progress();
         }
     }
 
     fn write_progress(&mut self) {
-        self.was_compacted = true;
-        let path = self.storage.directory.join(PROGRESS_NAME);
-        let text = format_checkpoint([self.first_dirty].into_iter());
-        match write_renamed(&*self.storage.fs, &path, text.as_bytes(), false) {
-            Ok(()) => {
-                self.unsynced_side_files.push(path);
-                self.names_changed += 1;
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot record the progress of compaction, so a restart will repeat it")
-            }
+        if let Err(error) = self.side_files.write_progress(&self.storage, self.first_dirty) {
+            tracing::warn!(%error, "cannot record the progress of compaction, so a restart will repeat it");
         }
     }
 
-    /// Makes the cleaner start from the beginning if it may have compacted records at or after `offset`. Call this before
-    /// those records are replaced.
-    pub(super) fn forget_progress(&mut self, offset: Offset) -> Result<(), StorageError> {
+    /// Makes the cleaner start from the beginning if it may have compacted records at or after `offset`. Apply the
+    /// returned change before those records are replaced.
+    pub(super) fn forget_progress(&mut self, offset: Offset) -> Change {
         if offset < self.first_dirty {
             self.first_dirty = 0;
         }
-        if self.first_dirty == 0 && self.was_compacted {
-            remove_if_exists(&*self.storage.fs, &self.storage.directory.join(PROGRESS_NAME))?;
-            self.storage.sync_directory()?;
-            self.write_progress();
-        }
-        Ok(())
+        Change { resets_progress: self.first_dirty == 0, ..Change::default() }
     }
 }

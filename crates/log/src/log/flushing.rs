@@ -3,19 +3,17 @@ use std::sync::{Arc, OnceLock};
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{snapshot_path, write_snapshot};
-use crate::epoch_file::EpochFile;
-use crate::error::{IoContext, LogError, StorageError};
-use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
+use super::partition_files::has_snapshot;
+use crate::error::{LogError, StorageError};
+use crate::flush::{FlushTicket, TicketFile};
+use crate::producer::encode_snapshot;
 use crate::segment::Segment;
 
 impl Log {
     /// Returns whether the whole log is durable without the journal, including indexes, snapshots and epochs. This
     /// ignores a truncation made during recovery, because the next recovery repeats it if a power failure undoes it.
     pub fn is_flushed(&self) -> bool {
-        self.synced_offset >= self.log_end_offset
-            && self.epoch_version <= self.epoch_version_durable
-            && self.unsynced_side_files.is_empty()
+        self.synced_offset >= self.log_end_offset && self.side_files.is_content_synced()
     }
 
     /// Returns a ticket listing what must be synced to make the log durable without the journal. Returns `None` if
@@ -24,11 +22,8 @@ impl Log {
         if self.offline.is_some() {
             return None;
         }
-        let written = self.write_deferred_snapshot().and_then(|()| self.rewrite_topic_id());
-        let names = (self.names_changed > self.names_synced).then_some(self.names_changed);
-        let epochs_changed = self.epoch_version > self.epoch_version_durable;
-        let nothing_to_do = self.is_flushed() && names.is_none() && !self.is_new;
-        if written.is_ok() && nothing_to_do {
+        let written = self.side_files.write_deferred(&self.storage, self.topic_id);
+        if self.is_flushed() && self.side_files.is_synced() {
             return None;
         }
         // If a file cannot be written or opened, the flush fails as if its sync had failed. The
@@ -37,22 +32,13 @@ impl Log {
             Ok(files) => (files, OnceLock::new()),
             Err(error) => (Vec::new(), OnceLock::from(Err(error))),
         };
-        let epochs = epochs_changed.then(|| TicketEpochs {
-            version: self.epoch_version,
-            entries: self.epochs.entries().to_vec(),
-            file: Arc::clone(&self.epoch_file),
-        });
         Some(FlushTicket {
             storage: self.storage.clone(),
             upto: self.log_end_offset,
             generation: self.generation,
             files,
-            side_files: self.unsynced_side_files.clone(),
-            names,
-            is_new: self.is_new,
-            epochs,
+            side_files: self.side_files.begin_flush(&self.epochs),
             base_offset: self.active().base_offset,
-            marker: Arc::clone(&self.flush_marker),
             sync_failure: Arc::clone(&self.sync_failure),
             outcome,
         })
@@ -98,14 +84,7 @@ impl Log {
                 }
             }
         }
-        self.unsynced_side_files.retain(|path| !ticket.side_files.contains(path));
-        self.is_new &= !ticket.is_new;
-        if let Some(names) = ticket.names {
-            self.names_synced = self.names_synced.max(names);
-        }
-        if let Some(epochs) = &ticket.epochs {
-            self.epoch_version_durable = self.epoch_version_durable.max(epochs.version);
-        }
+        self.side_files.complete_flush(ticket.side_files);
         self.flushed_offset = self.flushed_offset.max(ticket.upto);
         self.synced_offset = self.synced_offset.max(ticket.upto);
         assert!(self.flushed_offset <= self.log_end_offset, "nothing past the log's end can be flushed");
@@ -183,11 +162,7 @@ impl Log {
     /// Keeps running flushes from writing files by their paths. Call it before the log's directory is renamed, because a
     /// new replica can then take its name. Nothing may be appended afterwards, but the log can still be closed.
     pub fn detach_flushes(&mut self) {
-        self.flush_marker.close();
-        if self.epoch_version > self.epoch_version_durable {
-            std::mem::replace(&mut self.epoch_file, Arc::new(EpochFile::new(&self.storage.directory))).close();
-            self.epoch_version += 1;
-        }
+        self.side_files.detach_flushes(&self.storage);
     }
 
     /// Like [`Log::begin_close`], for a detached log whose directory is kept for an undelete. No checkpoint will remove
@@ -197,7 +172,7 @@ impl Log {
     /// As for [`Log::begin_close`].
     pub fn begin_close_for_keeping(&mut self) -> Result<(), LogError> {
         self.begin_close()?;
-        let removed = self.flush_marker.remove(&self.storage);
+        let removed = self.side_files.remove_flush_marker(&self.storage);
         Ok(self.take_offline_unless_transient(removed)?)
     }
 
@@ -207,8 +182,7 @@ impl Log {
         let storage = self.storage.clone();
         self.active().seal(&storage, false)?;
         let paths = self.active().index_paths(&storage);
-        self.unsynced_side_files.extend(paths);
-        self.names_changed += 1;
+        self.side_files.on_written(paths);
         self.begin_close()
     }
 
@@ -217,21 +191,18 @@ impl Log {
         if self.active().has_unwritten_indexes() {
             self.active().close_indexes(&storage)?;
             let paths = self.active().index_paths(&storage);
-            self.unsynced_side_files.extend(paths);
-            self.names_changed += 1;
+            self.side_files.on_written(paths);
         }
         if self.lacks_producer_state() {
             return Ok(());
         }
-        let path = snapshot_path(&storage, self.log_end_offset);
+        let end = self.log_end_offset;
         // Skip the producer snapshot if one already exists at the log end offset. It cannot be outdated, because a
         // truncation removes all snapshots above the new log end offset.
-        if self.log_end_offset > self.log_start_offset && !storage.fs.exists(&path).context("check", &path)? {
+        if end > self.log_start_offset && !has_snapshot(&storage, end)? {
             let base_offset = self.active().base_offset;
             let seal = self.active().transactions.seal(&storage, base_offset)?;
-            write_snapshot(&storage, self.log_end_offset, &self.producers, seal)?;
-            self.unsynced_side_files.push(path);
-            self.names_changed += 1;
+            self.side_files.write_snapshot(&storage, end, &encode_snapshot(&self.producers, end, seal))?;
         }
         Ok(())
     }

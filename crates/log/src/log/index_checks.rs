@@ -100,7 +100,7 @@ impl Log {
         let mut outcome = Ok(true);
         let _ = segment.transactions.visit_from(&self.storage, segment.base_offset, 0, |entry| {
             outcome = self.has_marker_at(segment, entry.last_offset);
-            if self.was_compacted && matches!(outcome, Ok(true)) {
+            if self.side_files.was_compacted() && matches!(outcome, Ok(true)) {
                 ControlFlow::Continue(())
             } else {
                 ControlFlow::Break(())

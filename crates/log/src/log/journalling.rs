@@ -58,7 +58,8 @@ impl Log {
         if self.offline.is_some() {
             return None;
         }
-        if self.has_only_batches_to_flush() {
+        // Only batches can be flushed through the journal, because a replay just writes them into existing segments.
+        if self.side_files.is_synced() {
             if self.flushed_offset >= self.log_end_offset {
                 return None;
             }
@@ -68,17 +69,6 @@ impl Log {
             }
         }
         Some(GroupFlush::Files)
-    }
-
-    /// Returns whether batches are the only unflushed state. Only then can a flush use the journal, because a replay
-    /// just writes batches into existing segments.
-    fn has_only_batches_to_flush(&self) -> bool {
-        !self.is_new
-            && !self.must_rewrite_topic_id
-            && self.names_changed <= self.names_synced
-            && self.epoch_version <= self.epoch_version_durable
-            && self.unsynced_side_files.is_empty()
-            && self.deferred_snapshot.is_none()
     }
 
     fn add_to_journal(&self) -> Option<JournalTicket> {

@@ -29,6 +29,7 @@ mod retention;
 mod rewriting;
 mod scrubbing;
 mod sequence_restart;
+mod side_files;
 mod start_marker;
 mod stored_batches;
 mod swap_recovery;
@@ -55,17 +56,14 @@ pub use timestamps::{LargestTimestamp, SegmentScan, SegmentTime, TimestampLookup
 use std::path::Path;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
-use self::partition_files::Caps;
+use self::side_files::SideFiles;
 use crate::compaction::HarmlessGaps;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
-use crate::epoch_file::EpochFile;
 use crate::error::{LogError, StorageError};
 use crate::flush::SyncFailure;
-use crate::flush_marker::FlushMarker;
 use crate::journal::Journal;
 use crate::producer::ProducerState;
 use crate::segment::Segment;
@@ -81,8 +79,6 @@ pub struct Log {
     /// Ordered by base offset and never empty. The last one is the active segment.
     segments: Vec<Segment>,
     log_start_offset: Offset,
-    /// The file that records the log start offset, if it exists.
-    start_marker: Option<start_marker::StartMarker>,
     /// Whether the log was closed cleanly, and its start marker and leader epochs agreed when it was opened.
     is_start_confirmed: bool,
     log_end_offset: Offset,
@@ -93,41 +89,19 @@ pub struct Log {
     journal: Option<(Arc<Journal>, TopicIdPartition)>,
     /// The newest flush through the journal. While it is pending, the next one adds only the batches after it.
     last_journal_ticket: Option<JournalTicket>,
-    flush_marker: Arc<FlushMarker>,
     sync_failure: Arc<SyncFailure>,
     last_flush: WallTime,
     /// Incremented by each truncation, reset, repair or move to another log directory, to invalidate the flushes and
     /// compactions in progress.
     generation: u64,
-    /// Counts the creations, renames and removals of files in the log's directory. The directory needs an fsync while
-    /// this count is above `names_synced`.
-    names_changed: u64,
-    names_synced: u64,
-    /// Whether the log's directory is new or renamed, so its parent directory still has to be synced.
-    is_new: bool,
-    /// Whether `partition.metadata` may exist only in the page cache; see `rewriting`.
-    must_rewrite_topic_id: bool,
-    /// Index and snapshot files of rolled segments, to be synced by the next flush.
-    unsynced_side_files: Vec<std::path::PathBuf>,
+    side_files: SideFiles,
     epochs: EpochCache,
-    epoch_file: Arc<EpochFile>,
-    epoch_version: u64,
-    epoch_version_durable: u64,
-    /// Whether the epoch file is outdated, because a leader epoch that has no batches was added or removed. Such a
-    /// change does not bump `epoch_version`, and is written only with the next append or removal of records.
-    empty_epoch_changed: bool,
     producers: ProducerState,
     undecided: Vec<index_checks::UndecidedTransaction>,
     tail: TailCache,
     /// Whether the write of an append may be deferred to the next flush.
     defers_writes: bool,
     deferral_budget: Option<Arc<CacheBudget>>,
-    /// The content of this log's `recovery-point-cap` file, if it exists: upper bounds on the checkpointed offsets (see
-    /// `partition_files`).
-    caps: Option<Caps>,
-    /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal.
-    /// Until the directory is synced, a power failure can undo the removal.
-    lifted_caps: Option<(Caps, u64)>,
     /// This log's recovery point as last written to the directory's checkpoint file, or lower if the log has since been
     /// truncated below it. Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
@@ -136,15 +110,10 @@ pub struct Log {
     first_dirty: Offset,
     /// The offset in the progress file when the log was opened, until [`Log::restore_compacted_upto`] uses it.
     stored_progress: Offset,
-    /// Whether this log has compacted batches, or received some. Its progress file then exists.
-    was_compacted: bool,
     harmless_gaps: HarmlessGaps,
     /// The number of compactions started, used to reject the results of all but the latest one.
     compactions: u64,
     deleted: Vec<compacting::DeletedFiles>,
-    /// The offset and content of a producer snapshot that could not be written because disk space or file descriptors
-    /// ran out. The next flush retries the write.
-    deferred_snapshot: Option<(Offset, Bytes)>,
     offline: Option<Box<StorageError>>,
 }
 
@@ -182,8 +151,7 @@ impl Log {
     /// written when the log is created or truncated. Its removal is durable only with the first flush after
     /// [`Log::on_recovery_point_checkpointed`].
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
-        let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
-        self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
+        self.side_files.accepts_start(checkpointed)
     }
 
     /// Returns the offset that the next record gets.
@@ -276,7 +244,9 @@ impl Log {
             let (log_start, end) = (self.log_start_offset, self.log_end_offset);
             return Err(LogError::OffsetOutOfRange { offset: start, start: log_start, end });
         }
-        self.empty_epoch_changed |= self.epochs.assign(epoch, start);
+        if self.epochs.assign(epoch, start) {
+            self.side_files.on_empty_epoch_changed();
+        }
         Ok(())
     }
 
@@ -336,14 +306,9 @@ impl Log {
         }
     }
 
-    fn write_epochs(&mut self) -> Result<(), StorageError> {
-        if self.epoch_version_durable == self.epoch_version {
-            return Ok(());
-        }
-        let written = self.epoch_file.write(&*self.storage.fs, self.epoch_version, self.epochs.entries());
-        self.take_offline_unless_transient(written)?;
-        self.epoch_version_durable = self.epoch_version;
-        Ok(())
+    fn sync_epochs(&mut self) -> Result<(), StorageError> {
+        let written = self.side_files.sync_epochs(&self.storage, &self.epochs);
+        self.take_offline_unless_transient(written)
     }
 
     fn active(&mut self) -> &mut Segment {

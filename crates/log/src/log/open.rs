@@ -8,12 +8,10 @@ use raftsman_types::{Offset, TopicId, WallTime};
 use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
 use super::inspection::read_evidence;
-use super::partition_files::{
-    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshots_among, topic_id_path,
-    write_caps, write_first_caps, write_topic_id,
-};
+use super::partition_files::{Caps, base_offset_of, is_replica_file, read_caps, read_topic_id, snapshots_among};
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
 use super::rewriting::rewrite_rolled_files;
+use super::side_files::{Change, SideFiles};
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
@@ -25,7 +23,6 @@ use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem, Link, ListedFs, OpenMode};
 use crate::journal::{DEFERRED_NAME, replay_deferred};
 use crate::segment::Segment;
-use crate::state_file::StoredState;
 use crate::storage::LogStorage;
 use crate::verdict::{Checkpoint, Evidence, Rebuild, Verdict, judge};
 
@@ -179,7 +176,7 @@ impl Log {
         let (entries, shutdown) = finish_replay(&storage, entries, shutdown)?;
         let shutdown = check_links(&storage, &entries, shutdown)?;
         storage.fs = Arc::new(ListedFs::new(Arc::clone(&fs), Arc::clone(&storage.directory), entries.clone()));
-        let mut caps = read_caps(&storage)?;
+        let caps = read_caps(&storage)?;
         let checkpoint = Checkpoint {
             recovery_point: (recovery_point != LogOpening::NO_RECOVERY_POINT).then_some(recovery_point.max(0)),
             high_watermark,
@@ -212,11 +209,12 @@ impl Log {
             // The journal has been replayed, and no batch has been read yet.
             Verdict::Intact | Verdict::Stale(_) | Verdict::Rebuild(Rebuild::Tail) => {}
         }
+        let mut side_files = SideFiles::open(&storage, caps, &evidence);
         if stored_id.is_none() && topic_id != TopicId::ZERO {
-            write_topic_id(&storage, topic_id)?;
+            side_files.write_topic_id(&storage, topic_id)?;
         }
         let files = remove_leftovers(&storage, &entries, &evidence)?;
-        let rolled_files = rewrite_rolled_files(&storage, &evidence)?;
+        side_files.on_written(rewrite_rolled_files(&storage, &evidence)?);
         let loader = SegmentLoader {
             storage: &storage,
             config: &config,
@@ -232,32 +230,25 @@ impl Log {
         };
         let mut loaded = loader.load(&files)?;
         loaded.recovery.converted_segments = converted;
-        loaded.side_files.extend(rolled_files);
         let has_none = loaded.segments.is_empty();
         if has_none {
             // A crash interrupted `Log::reset_to` after it removed all segments. Cap the now stale checkpoints at 0.
-            write_caps(&storage, Caps::default())?;
-            caps = Some(Caps::default());
+            side_files.apply(&storage, Change { caps: Some(Caps::default()), ..Change::default() })?;
             loaded.segments.push(Segment::create(&storage, 0, now, &config)?);
             storage.sync_directory()?;
+            if shutdown != PreviousShutdown::UncleanSynced {
+                side_files.mark_new(&storage);
+            }
         }
         let recovery = loaded.recovery;
         let was_scanned = loaded.scanned_from.is_some();
-        let log = Log::of_segments(storage.clone(), loaded, stored_epochs, recovery_point, shutdown, now)?;
-        // A log that had no segments was recreated above and has never been flushed, so it counts as new.
-        let is_new = log.is_new || (has_none && shutdown != PreviousShutdown::UncleanSynced);
-        let mut log = Log { topic_id, config, caps, is_new, ..log };
-        if stored_id.is_none() || log.is_new {
-            log.unsynced_side_files.extend([topic_id_path(&log.storage), cap_path(&log.storage)]);
-            log.names_changed = 1;
-        }
-        log.must_rewrite_topic_id = !is_clean && recovery_point <= 0 && stored_id.is_some();
-        // The checkpointed high watermark may be that of an earlier partition of the same name, so apply `caps` to it.
-        log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
-        log.was_compacted = evidence.compaction_progress != StoredState::Missing;
+        let log = Log::of_segments(storage, side_files, loaded, stored_epochs, recovery_point, shutdown, now)?;
+        let mut log = Log { topic_id, config, ..log };
+        // The checkpointed high watermark may be that of an earlier partition of the same name, so apply the cap to it.
+        let cap = if has_none { Some(0) } else { checkpoint.cap };
+        log.on_high_watermark_updated(high_watermark.min(cap.unwrap_or(Offset::MAX)));
         log.stored_progress = evidence.compaction_progress.intact().unwrap_or(0);
         log.restore_corruption_marks(&entries)?;
-        log.flush_marker.load(&storage, &entries, log.checkpointed_recovery_point)?;
         if !was_scanned {
             log.check_index_of_closed_log()?;
         }
@@ -274,6 +265,7 @@ impl Log {
     /// Creates a log from the loaded segments and restores its leader epochs. The caller restores the producer state.
     fn of_segments(
         storage: LogStorage,
+        mut side_files: SideFiles,
         mut loaded: LoadedSegments,
         stored: Option<EpochCache>,
         recovery_point: Offset,
@@ -282,7 +274,6 @@ impl Log {
     ) -> Result<Log, StorageError> {
         let log_start_offset = loaded.segments[0].base_offset;
         let log_end_offset = loaded.log_end_offset;
-        let epoch_file = Arc::new(EpochFile::new(&storage.directory));
         let epochs = restore_epochs(&storage, stored.clone(), &loaded)?;
         let changed = stored.as_ref() != Some(&epochs) && !(stored.is_none() && epochs.entries().is_empty());
         let was_scanned = loaded.scanned_from.is_some();
@@ -290,11 +281,25 @@ impl Log {
         let is_unsynced =
             was_scanned && (shutdown != PreviousShutdown::UncleanSynced || log_end_offset > recovery_point);
         let has_unsynced_epoch = was_scanned && epochs.latest().is_some_and(|it| it.start_offset >= recovery_point);
+        side_files.on_written(loaded.side_files);
+        if was_scanned {
+            side_files.on_names_changed();
+        }
+        if changed || (has_unsynced_epoch && is_unsynced) {
+            side_files.on_epochs_changed();
+        }
+        if has_unsynced_epoch && !is_unsynced {
+            side_files.on_empty_epoch_changed();
+        }
+        // A log without a recovery point may never have been flushed.
+        if is_unsynced && recovery_point <= 0 {
+            side_files.mark_new(&storage);
+        }
         if is_unsynced {
             // Make the next flush sync `leader-epoch-checkpoint` too. Otherwise a power failure could drop an epoch
             // from the file. If that epoch has only one batch, recovery would take the batch for corrupt and truncate
             // it.
-            loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
+            side_files.on_written([storage.directory.join(EPOCH_FILE_NAME)]);
         } else {
             // Count all segments as synced. If recovery truncated a torn tail, it has already synced that truncation.
             loaded.segments.iter_mut().for_each(|segment| segment.synced_size = segment.size);
@@ -306,64 +311,42 @@ impl Log {
             log_end_offset,
             flushed_offset,
             synced_offset: flushed_offset,
-            names_changed: u64::from(was_scanned),
-            // A log without a recovery point may never have been flushed. Treat it as new, so that the next flush also
-            // syncs its parent directory.
-            is_new: is_unsynced && recovery_point <= 0,
-            unsynced_side_files: loaded.side_files,
             epochs,
-            epoch_file,
-            epoch_version: u64::from(changed || (has_unsynced_epoch && is_unsynced)),
-            empty_epoch_changed: has_unsynced_epoch && !is_unsynced,
             checkpointed_recovery_point: recovery_point.clamp(0, log_end_offset),
-            ..Log::blank(storage, now)
+            ..Log::blank(storage, side_files, now)
         })
     }
 
-    fn blank(storage: LogStorage, now: WallTime) -> Log {
+    fn blank(storage: LogStorage, side_files: SideFiles, now: WallTime) -> Log {
         Log {
-            epoch_file: Arc::new(EpochFile::new(&storage.directory)),
             storage,
             topic_id: TopicId::ZERO,
             config: Arc::default(),
             segments: Vec::new(),
             log_start_offset: 0,
-            start_marker: None,
             is_start_confirmed: false,
             log_end_offset: 0,
             flushed_offset: 0,
             synced_offset: 0,
             journal: None,
             last_journal_ticket: None,
-            flush_marker: Arc::default(),
             sync_failure: Arc::default(),
             last_flush: now,
             generation: 0,
-            names_changed: 0,
-            names_synced: 0,
-            is_new: false,
-            must_rewrite_topic_id: false,
-            unsynced_side_files: Vec::new(),
+            side_files,
             epochs: EpochCache::default(),
-            epoch_version: 0,
-            epoch_version_durable: 0,
-            empty_epoch_changed: false,
             producers: crate::producer::ProducerState::default(),
             undecided: Vec::new(),
             tail: TailCache::default(),
             defers_writes: false,
             deferral_budget: None,
-            caps: None,
-            lifted_caps: None,
             checkpointed_recovery_point: 0,
             compacted_upto: 0,
             first_dirty: 0,
             stored_progress: 0,
-            was_compacted: false,
             harmless_gaps: Default::default(),
             compactions: 0,
             deleted: Vec::new(),
-            deferred_snapshot: None,
             offline: None,
         }
     }
@@ -377,20 +360,16 @@ impl Log {
 fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: WallTime) -> Result<Log, LogError> {
     let directory = Arc::clone(&storage.directory);
     storage.fs.create_directories(&directory).context("create", &directory)?;
-    write_first_caps(&storage)?;
+    let mut side_files = SideFiles::create(&storage)?;
     let mut segment = Segment::create(&storage, 0, now, &config)?;
     segment.close_file();
-    write_topic_id(&storage, topic_id)?;
+    side_files.write_topic_id(&storage, topic_id)?;
     Ok(Log {
         topic_id,
         producers: crate::producer::ProducerState::new(config.producer_budget.as_ref()),
         config,
         segments: vec![segment],
-        caps: Some(Caps::default()),
-        names_changed: 1,
-        is_new: true,
-        unsynced_side_files: vec![topic_id_path(&storage), cap_path(&storage)],
-        ..Log::blank(storage, now)
+        ..Log::blank(storage, side_files, now)
     })
 }
 
@@ -455,5 +434,5 @@ fn finish_replay(
         return Ok((entries, shutdown));
     }
     replay_deferred(&*storage.fs, &storage.directory, false)?;
-    Ok((storage.fs.list(&storage.directory).context("list", &storage.directory)?, PreviousShutdown::Unclean))
+    Ok((storage.list()?, PreviousShutdown::Unclean))
 }

@@ -1,5 +1,5 @@
-//! Reads and writes the small files in a partition's directory: `partition.metadata`, producer snapshots, and
-//! `recovery-point-cap`, which Kafka does not have. `leader-epoch-checkpoint` is handled in `epoch_file`.
+//! Names and reads the small files in a partition's directory: `partition.metadata`, producer snapshots, and
+//! `recovery-point-cap`, which Kafka does not have. `side_files` writes them.
 //!
 //! The recovery point is stored in a checkpoint file of the log directory, which is written only periodically. After a
 //! truncation below the recovery point, the checkpoint would be too high, and a torn tail would look like corruption of
@@ -7,28 +7,27 @@
 //! checkpoint. The file's second entry caps the checkpointed log start offset.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use raftsman_types::{Offset, TopicId};
 
 use super::Log;
 use super::start_marker::START_PREFIX;
-use crate::atomic_file::{TEMPORARY_SUFFIX, read_rebuildable, read_small, remove_if_exists, write_renamed};
-use crate::checkpoint::{format_checkpoint, parse_checkpoint};
+use crate::atomic_file::{TEMPORARY_SUFFIX, read_rebuildable, read_small, remove_if_exists};
+use crate::checkpoint::parse_checkpoint;
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::flush_marker::FLUSHED_PREFIX;
-use crate::fs::{DirectoryEntry, FileSystem, OpenMode};
-use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
+use crate::fs::{DirectoryEntry, FileSystem};
+use crate::producer::{ProducerSnapshot, decode_snapshot};
 use crate::storage::LogStorage;
 
 /// The file that overrides a log's stale checkpoint entries after it is created or truncated; see [`Caps`].
-const CAP_NAME: &str = "recovery-point-cap";
+pub(super) const CAP_NAME: &str = "recovery-point-cap";
 /// See `compaction_progress`.
 pub(super) const PROGRESS_NAME: &str = "compaction-progress";
-const TOPIC_ID_NAME: &str = "partition.metadata";
-const SNAPSHOT_SUFFIX: &str = ".snapshot";
+pub(super) const TOPIC_ID_NAME: &str = "partition.metadata";
+pub(super) const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// The suffix of an empty marker file that records, across restarts, that a segment is corrupt.
 pub(crate) const CORRUPT_SUFFIX: &str = ".corrupt";
 
@@ -57,28 +56,8 @@ pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Opt
     id.parse().map(|id| Some(TopicId(id))).map_err(|_| malformed("its topic_id is not an id"))
 }
 
-pub(super) fn topic_id_path(storage: &LogStorage) -> PathBuf {
-    storage.directory.join(TOPIC_ID_NAME)
-}
-
-/// Writes `partition.metadata` without an fsync. The next flush must sync the file.
-pub(super) fn write_topic_id(storage: &LogStorage, topic_id: TopicId) -> Result<(), StorageError> {
-    write_renamed(&*storage.fs, &topic_id_path(storage), format_topic_id(topic_id).as_bytes(), false)
-}
-
-/// Like [`write_topic_id`], but in place, so that a power failure cannot replace a durable file with an empty one.
-pub(super) fn overwrite_topic_id(storage: &LogStorage, topic_id: TopicId) -> Result<(), StorageError> {
-    let path = topic_id_path(storage);
-    let file = storage.fs.open(&path, OpenMode::Create).context("open", &path)?;
-    file.write_all_at(format_topic_id(topic_id).as_bytes(), 0).context("write", &path)
-}
-
-fn format_topic_id(topic_id: TopicId) -> String {
+pub(super) fn format_topic_id(topic_id: TopicId) -> String {
     format!("version: 0\ntopic_id: {topic_id}\n")
-}
-
-pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
-    storage.directory.join(CAP_NAME)
 }
 
 /// Upper bounds on this log's checkpointed offsets. After the log is created or truncated, the checkpoint files are
@@ -96,7 +75,7 @@ pub(super) struct Caps {
 /// Reads `recovery-point-cap`, if it exists. A malformed file caps both offsets at 0, which only makes recovery check
 /// more batches.
 pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageError> {
-    let path = cap_path(storage);
+    let path = storage.directory.join(CAP_NAME);
     let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { return Ok(None) };
     let offsets = parse_checkpoint(&path, &bytes, |words| match words {
         [offset] => offset.parse::<Offset>().ok(),
@@ -110,28 +89,6 @@ pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageErr
     }
 }
 
-/// Writes `recovery-point-cap` for a new log, with both offsets at 0. The next flush must sync the file.
-pub(super) fn write_first_caps(storage: &LogStorage) -> Result<(), StorageError> {
-    write_renamed(&*storage.fs, &cap_path(storage), Caps::default().to_string().as_bytes(), false)
-}
-
-/// Writes `recovery-point-cap` durably.
-pub(super) fn write_caps(storage: &LogStorage, caps: Caps) -> Result<(), StorageError> {
-    write_caps_unsynced(storage, caps)?;
-    storage.sync_directory()
-}
-
-/// Writes and syncs `recovery-point-cap`. The caller must sync the directory.
-pub(super) fn write_caps_unsynced(storage: &LogStorage, caps: Caps) -> Result<(), StorageError> {
-    write_renamed(&*storage.fs, &cap_path(storage), caps.to_string().as_bytes(), true)
-}
-
-impl fmt::Display for Caps {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&format_checkpoint([self.recovery_point, self.log_start].into_iter()))
-    }
-}
-
 pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?;
     let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
@@ -140,8 +97,7 @@ pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
 
 /// Returns the length of each segment file, by base offset.
 pub(super) fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
-    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
-    Ok(segments_among(&entries))
+    Ok(segments_among(&storage.list()?))
 }
 
 /// Like [`segment_lengths`], from a listing of the directory.
@@ -178,19 +134,6 @@ pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }
 
-/// Writes a producer snapshot as of `offset`. The snapshot includes `seal`, the length and CRC of the transaction index
-/// of the segment that ends at `offset`. The next flush must sync the snapshot. If the power fails before that, the
-/// snapshot's CRC reveals a torn write.
-pub(super) fn write_snapshot(
-    storage: &LogStorage,
-    offset: Offset,
-    producers: &ProducerState,
-    seal: TransactionSeal,
-) -> Result<(), StorageError> {
-    let path = snapshot_path(storage, offset);
-    write_renamed(&*storage.fs, &path, &encode_snapshot(producers, offset, seal), false)
-}
-
 /// Returns the snapshot as of `offset`. Returns `None` if it is missing or unreadable.
 pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
     let bytes = read_rebuildable(&*storage.fs, &snapshot_path(storage, offset))?;
@@ -205,7 +148,7 @@ pub(super) fn has_snapshot(storage: &LogStorage, offset: Offset) -> Result<bool,
 
 /// Returns the offsets of the existing snapshots, in ascending order.
 pub(super) fn list_snapshots(storage: &LogStorage) -> Result<Vec<Offset>, StorageError> {
-    Ok(snapshots_among(&storage.fs.list(&storage.directory).context("list", &storage.directory)?))
+    Ok(snapshots_among(&storage.list()?))
 }
 
 /// Like [`list_snapshots`], from a listing of the directory.
@@ -254,16 +197,9 @@ impl Log {
         if recovery_point > self.synced_offset {
             return Ok(());
         }
-        if let Some(caps) = self.caps {
-            let removed = remove_if_exists(&*self.storage.fs, &cap_path(&self.storage));
-            self.take_offline_unless_transient(removed)?;
-            // Count the removal as a directory change, so that the next flush syncs the directory and makes it durable.
-            self.names_changed += 1;
-            self.lifted_caps = Some((caps, self.names_changed));
-            self.caps = None;
-        }
+        let removed = self.side_files.on_checkpointed(&self.storage, recovery_point);
+        self.take_offline_unless_transient(removed)?;
         self.checkpointed_recovery_point = self.checkpointed_recovery_point.max(recovery_point);
-        let removed = self.flush_marker.on_checkpointed(&self.storage, recovery_point);
-        Ok(self.take_offline_unless_transient(removed)?)
+        Ok(())
     }
 }

@@ -4,10 +4,9 @@ use raftsman_records::BatchError;
 use raftsman_types::{Offset, TopicId};
 
 use super::Log;
-use super::partition_files::{
-    list_snapshots, load_snapshot, read_snapshot, read_topic_id, topic_id_path, write_topic_id,
-};
+use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, read_topic_id};
 use crate::epoch_cache::{EpochCache, EpochEntry};
+use crate::epoch_file::EpochFile;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::producer::{ProducerState, WriteTimes};
 
@@ -29,8 +28,7 @@ impl Log {
         segment.reindex(&self.storage, self.config.index_interval_bytes)?;
         if is_sealed {
             segment.seal(&self.storage, false)?;
-            self.unsynced_side_files.extend(segment.index_paths(&self.storage));
-            self.names_changed += 1;
+            self.side_files.on_written(segment.index_paths(&self.storage));
         }
         tracing::warn!(segment = %segment.path(&self.storage).display(), "rebuilt the indexes of a segment");
         if self.has_corrupt_transaction_index(i)? {
@@ -53,7 +51,7 @@ impl Log {
     pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
-        restored += usize::from(self.restore_start_marker()?);
+        restored += usize::from(self.side_files.restore_start_marker(&self.storage)?);
         // Rebuild at most one snapshot per call: a log from Kafka may lack many snapshots, and each
         // costs a read of its segment.
         let mut may_rebuild_snapshot = true;
@@ -72,29 +70,27 @@ impl Log {
         match read_topic_id(&*self.storage.fs, &self.storage.directory) {
             Err(LogError::Storage(error)) => return Err(error),
             Ok(stored) if stored.unwrap_or(TopicId::ZERO) == self.topic_id => return Ok(false),
-            _ => write_topic_id(&self.storage, self.topic_id)?,
+            _ => self.side_files.write_topic_id(&self.storage, self.topic_id)?,
         }
         tracing::warn!(log = %self.storage.directory.display(), "rewrote a missing or corrupt partition.metadata");
-        self.unsynced_side_files.push(topic_id_path(&self.storage));
-        self.names_changed += 1;
         Ok(true)
     }
 
     fn restore_epoch_file(&mut self) -> Result<bool, StorageError> {
         // The leader epochs have changed since the file was written. The next flush rewrites it, so skip the check.
-        if !self.epoch_file.has(self.epoch_version) {
+        if !self.side_files.has_written_epochs() {
             return Ok(false);
         }
         // Ignore leader epochs that start at the log end. They have no batches yet, so the file may omit them.
         let with_batches = |epochs: &EpochCache| -> Vec<EpochEntry> {
             epochs.entries().iter().copied().filter(|entry| entry.start_offset < self.log_end_offset).collect()
         };
-        let stored = self.epoch_file.read(&*self.storage.fs)?.unwrap_or_default();
+        let stored = EpochFile::new(&self.storage.directory).read(&*self.storage.fs)?.unwrap_or_default();
         if with_batches(&stored) == with_batches(&self.epochs) {
             return Ok(false);
         }
-        self.epoch_version += 1;
-        self.write_epochs()?;
+        self.side_files.on_epochs_changed();
+        self.sync_epochs()?;
         tracing::warn!(log = %self.storage.directory.display(), "rewrote a missing or corrupt leader-epoch-checkpoint");
         Ok(true)
     }

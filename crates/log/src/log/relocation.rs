@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::Log;
-use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
@@ -23,19 +22,15 @@ impl Log {
         // crash recovery would replay them into this log once it has that replica's name.
         self.leave_journal()?;
         self.epochs = original.epochs.clone();
-        self.epoch_version += 1;
+        self.side_files.on_epochs_changed();
+        self.side_files.write_epochs(&self.storage, &self.epochs, false)?;
         let fs = Arc::clone(&self.storage.fs);
-        self.epoch_file.write_unsynced(&*fs, self.epoch_version, self.epochs.entries())?;
         fs.rename(&self.storage.directory, &directory).context("rename", &self.storage.directory)?;
 
         let renamed = |path: &Path| directory.join(path.file_name().unwrap_or_default());
-        self.unsynced_side_files.iter_mut().for_each(|path| *path = renamed(path));
         self.deleted.iter_mut().for_each(|files| files.rename(&renamed));
-        self.epoch_file = Arc::new(EpochFile::new(&directory));
+        self.side_files.on_moved(&directory);
         self.storage = LogStorage::new(fs, directory);
-        self.names_changed += 1;
-        // Make the next flush sync the parent directory, so that the rename is durable.
-        self.is_new = true;
         // Treat records as flushed only if `original` has synced them too. Until the rename is durable, a crash would
         // make `original` the current replica again.
         self.flushed_offset = self.flushed_offset.min(original.synced_offset);

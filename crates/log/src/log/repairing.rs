@@ -129,7 +129,8 @@ impl Log {
         self.forget_journalled(repair.target.offsets.end)?;
         if !repair.restores_original() {
             // The fetched batches may have records that compaction had removed from this replica, and lack others.
-            let forgotten = self.forget_progress(repair.base_offset());
+            let change = self.forget_progress(repair.base_offset());
+            let forgotten = self.side_files.apply(&self.storage, change);
             self.take_offline_unless_transient(forgotten)?;
             self.harmless_gaps.exclude_below(repair.target.offsets.end);
         }
@@ -180,7 +181,7 @@ impl Log {
             segment.seal(&storage, true)?;
         }
         self.segments.splice(index..=index, segments);
-        self.names_changed += 1;
+        self.side_files.on_names_changed();
         if rebuilds_transactions {
             self.restore_producers(list_snapshots(&storage)?)?;
         }

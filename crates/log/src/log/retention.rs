@@ -158,11 +158,7 @@ impl Log {
             deleted.bytes = self.segments[..due].iter().map(|segment| segment.size).sum();
             deleted.segments = due;
             deleted.expired = expired.min(due);
-            self.log_start_offset = self.log_start_offset.max(new_start);
-            self.producers.close_deleted(self.log_start_offset);
-            if self.epochs.truncate_from_start(self.log_start_offset) {
-                self.epoch_version += 1;
-            }
+            self.raise_log_start_offset(new_start);
             self.remove_segments_below_start(now)?;
         }
         Ok(deleted)
@@ -229,7 +225,7 @@ impl Log {
     /// below the log start offset. Segments that cannot be removed for lack of disk space stay for
     /// the next call.
     pub(super) fn remove_segments_below_start(&mut self, now: WallTime) -> Result<(), StorageError> {
-        self.record_start(self.log_start_offset)?;
+        self.record_start()?;
         let below = self.segments[1..].partition_point(|next| next.base_offset <= self.log_start_offset);
         let mut removed = 0;
         let outcome = (0..below.min(SEGMENTS_PER_STEP)).try_for_each(|i| {

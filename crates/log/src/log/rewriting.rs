@@ -12,7 +12,7 @@ use raftsman_records::RecordBatch;
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{overwrite_topic_id, snapshot_path, topic_id_path};
+use super::partition_files::snapshot_path;
 use crate::atomic_file::read_small;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode, read_full_at};
@@ -73,17 +73,6 @@ impl Log {
                 segment.mark_synced(segment.size);
                 segment.close_file();
             }
-        }
-        Ok(())
-    }
-
-    /// Rewrites `partition.metadata` if it may never have been synced. That is left to the first flush, so that empty logs
-    /// cost a restart no writes.
-    pub(super) fn rewrite_topic_id(&mut self) -> Result<(), StorageError> {
-        if self.must_rewrite_topic_id {
-            overwrite_topic_id(&self.storage, self.topic_id)?;
-            self.unsynced_side_files.push(topic_id_path(&self.storage));
-            self.must_rewrite_topic_id = false;
         }
         Ok(())
     }

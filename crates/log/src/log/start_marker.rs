@@ -11,9 +11,9 @@ use std::path::PathBuf;
 use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::Log;
-use super::partition_files::{base_offset_of, read_snapshot, write_topic_id};
-use crate::atomic_file::{move_marker, remove_if_exists};
-use crate::error::{IoContext, LogError, StorageError};
+use super::partition_files::{base_offset_of, read_snapshot};
+use super::side_files::{Change, SideFiles};
+use crate::error::{LogError, StorageError};
 use crate::fs::DirectoryEntry;
 use crate::storage::LogStorage;
 use crate::verdict::{Evidence, MarkedStart};
@@ -29,7 +29,7 @@ pub(super) struct StartMarker {
 }
 
 impl StartMarker {
-    fn parse(name: &str) -> Option<StartMarker> {
+    pub(super) fn parse(name: &str) -> Option<StartMarker> {
         let (offsets, topic_id) = name.strip_prefix(START_PREFIX)?.split_once('_')?;
         let topic_id = TopicId(topic_id.parse().ok()?);
         let (segment, offset) = offsets.split_once('-')?;
@@ -39,7 +39,7 @@ impl StartMarker {
         Some(StartMarker { start: MarkedStart { offset, segment, has_gaps }, topic_id })
     }
 
-    fn path(self, storage: &LogStorage) -> PathBuf {
+    pub(super) fn path(self, storage: &LogStorage) -> PathBuf {
         let MarkedStart { offset, segment, has_gaps } = self.start;
         let suffix = if has_gaps { GAPS_SUFFIX } else { "" };
         storage.directory.join(format!("{START_PREFIX}{segment:020}-{offset:020}{suffix}_{}", self.topic_id))
@@ -48,12 +48,12 @@ impl StartMarker {
 
 /// Rebuilds a missing `partition.metadata` from the start marker, unless there is none or several topics have one.
 pub(crate) fn restore_topic_id(storage: &LogStorage) -> Result<Option<TopicId>, StorageError> {
-    let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
+    let entries = storage.list()?;
     let mut ids = entries.iter().filter_map(|entry| Some(StartMarker::parse(&entry.name)?.topic_id));
     let Some(id) = ids.next().filter(|id| *id != TopicId::ZERO && ids.all(|other| other == *id)) else {
         return Ok(None);
     };
-    write_topic_id(storage, id)?;
+    SideFiles::default().write_topic_id(storage, id)?;
     tracing::warn!(log = %storage.directory.display(), "rebuilt the missing partition.metadata");
     Ok(Some(id))
 }
@@ -75,20 +75,12 @@ impl Log {
         now: WallTime,
     ) -> Result<(), LogError> {
         self.is_start_confirmed = evidence.is_start_certain();
-        self.start_marker = markers_among(entries, self.topic_id).pop();
-        let stored = entries.iter().filter_map(|entry| StartMarker::parse(&entry.name));
-        for outdated in stored.filter(|marker| Some(*marker) != self.start_marker) {
-            remove_if_exists(&*self.storage.fs, &outdated.path(&self.storage))?;
-        }
+        self.side_files.load_markers(&self.storage, entries, self.topic_id, self.checkpointed_recovery_point)?;
         self.advance_log_start_offset(evidence.log_start(self.segments[0].base_offset).min(self.log_end_offset), now)?;
-        match (self.record_start(self.log_start_offset), self.start_marker) {
+        match self.record_start() {
             // A marker that is too high would hide new records.
-            (Err(error), Some(marker)) if error.is_transient() => {
-                self.start_marker = None;
-                self.names_changed += 1;
-                Ok(remove_if_exists(&*self.storage.fs, &marker.path(&self.storage))?)
-            }
-            (recorded, _) => Ok(recorded?),
+            Err(error) if error.is_transient() => Ok(self.side_files.remove_start_marker(&self.storage)?),
+            recorded => Ok(recorded?),
         }
     }
 
@@ -102,46 +94,19 @@ impl Log {
         Ok(is_sealed && !self.read(self.log_start_offset, 1, checkpointed, true).is_ok_and(|read| read.is_empty()))
     }
 
-    /// Records `offset` as the log start offset. The next flush makes that durable. If the log has no marker yet and
-    /// a transient error prevents its creation, a later call creates it.
-    pub(super) fn record_start(&mut self, offset: Offset) -> Result<(), StorageError> {
-        if self.start_marker.is_none() && offset == 0 && self.segments.len() < 2 {
-            return Ok(());
-        }
+    /// Records the log start offset. The next flush makes that durable. If the log has no marker yet and a transient
+    /// error prevents its creation, the call succeeds, and a later call creates the marker.
+    pub(super) fn record_start(&mut self) -> Result<(), StorageError> {
+        let start = self.start_marker_at(self.log_start_offset);
+        self.side_files.apply(&self.storage, Change { start, ..Change::default() })
+    }
+
+    /// Returns the marker for the log start offset `offset`, unless the log needs no marker yet.
+    pub(super) fn start_marker_at(&self, offset: Offset) -> Option<StartMarker> {
+        let is_needed = self.side_files.has_start_marker() || offset != 0 || self.segments.len() > 1;
         let holder = self.segments.iter().take_while(|segment| segment.base_offset <= offset).last();
         let segment = holder.map_or(offset, |segment| segment.base_offset);
         let has_gaps = self.segments.iter().any(|it| it.is_before_gap);
-        let marker = StartMarker { start: MarkedStart { offset, segment, has_gaps }, topic_id: self.topic_id };
-        if self.start_marker == Some(marker) {
-            return Ok(());
-        }
-        let old = self.start_marker.map(|old| old.path(&self.storage));
-        match move_marker(&*self.storage.fs, old.as_deref(), &marker.path(&self.storage)) {
-            Ok(()) => {
-                self.start_marker = Some(marker);
-                self.names_changed += 1;
-            }
-            Err(error) if error.is_transient() && old.is_none() => {
-                tracing::warn!(%error, "the log start offset will be recorded later");
-            }
-            Err(error) => return Err(error),
-        }
-        Ok(())
-    }
-
-    /// Recreates a marker that was removed while the log was open. Returns whether it was missing.
-    pub(super) fn restore_start_marker(&mut self) -> Result<bool, StorageError> {
-        let Some(path) = self.start_marker.map(|marker| marker.path(&self.storage)) else { return Ok(false) };
-        if self.storage.fs.exists(&path).context("check", &path)? {
-            return Ok(false);
-        }
-        move_marker(&*self.storage.fs, None, &path)?;
-        self.names_changed += 1;
-        Ok(true)
-    }
-
-    /// Creates the marker unless the log has one. Never fails with a transient error.
-    pub(super) fn create_start_marker(&mut self) -> Result<(), StorageError> {
-        if self.start_marker.is_some() { Ok(()) } else { self.record_start(self.log_start_offset) }
+        is_needed.then_some(StartMarker { start: MarkedStart { offset, segment, has_gaps }, topic_id: self.topic_id })
     }
 }

@@ -16,7 +16,8 @@ use crate::storage::LogStorage;
 
 const BLOCK_BYTES: usize = 256 * 1024;
 
-fn is_unfinished(entry: &DirectoryEntry) -> bool {
+/// Returns whether a file belongs to an unfinished swap.
+pub(super) fn is_unfinished(entry: &DirectoryEntry) -> bool {
     (entry.name.ends_with(".swap") || entry.name.ends_with(".cleaned")) && is_replica_file(entry)
 }
 
@@ -74,9 +75,11 @@ pub(super) fn finish_swaps(
         CleanedFiles { storage, base_offset }.rename(".swap", "")?;
         tracing::info!(log = %storage.directory.display(), base_offset, end, "finished replacing segments with a compacted one");
     }
-    remove_unfinished_swaps(storage)?;
+    for entry in storage.list()?.into_iter().filter(is_unfinished) {
+        remove_if_exists(&*storage.fs, &storage.directory.join(&entry.name))?;
+    }
     storage.sync_directory()?;
-    Ok(storage.fs.list(&storage.directory).context("list", &storage.directory)?)
+    Ok(storage.list()?)
 }
 
 /// Returns whether a compacted segment is empty because Kafka's cleaner has kept none of its batches.
@@ -144,16 +147,4 @@ fn ends_where_another_begins(
     };
     let broken = || InvalidSegment { position: 0, offset: end, reason: "no segment begins where it ends".to_owned() };
     Ok(if may_end_here { Ok(end) } else { Err(broken()) })
-}
-
-/// Removes every file of an unfinished swap. Returns whether there were any.
-pub(super) fn remove_unfinished_swaps(storage: &LogStorage) -> Result<bool, StorageError> {
-    let mut any = false;
-    for entry in storage.fs.list(&storage.directory).context("list", &storage.directory)? {
-        if is_unfinished(&entry) {
-            remove_if_exists(&*storage.fs, &storage.directory.join(&entry.name))?;
-            any = true;
-        }
-    }
-    Ok(any)
 }

@@ -8,8 +8,8 @@ use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
-use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, remove_snapshot, snapshot_path};
-use crate::atomic_file::{remove_if_exists, write_atomically, write_renamed};
+use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, remove_snapshot};
+use crate::atomic_file::remove_if_exists;
 use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::{AbortedTransaction, TransactionIndex};
@@ -210,27 +210,8 @@ impl Log {
         }
         let at = self.log_end_offset;
         let snapshot = encode_snapshot(&self.producers, at, TransactionSeal::of(&[]));
-        match write_atomically(&*self.storage.fs, &snapshot_path(&self.storage, at), &snapshot) {
-            Err(error) if error.is_transient() => {
-                tracing::warn!(log = %self.storage.directory.display(), %error, "could not write the producer snapshot; the next flush tries again");
-                self.deferred_snapshot = Some((at, snapshot.into()));
-                Ok(())
-            }
-            written => self.take_offline_on_error(written),
-        }
-    }
-
-    /// Retries writing a producer snapshot whose first write hit a transient error. This runs at the start of a flush,
-    /// which then syncs the file. If the retry fails too, the flush fails: after a restart without the snapshot, the
-    /// log could not detect duplicate batches from those producers.
-    pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
-        let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
-        let path = snapshot_path(&self.storage, *offset);
-        write_renamed(&*self.storage.fs, &path, snapshot, false)?;
-        self.deferred_snapshot = None;
-        self.unsynced_side_files.push(path);
-        self.names_changed += 1;
-        Ok(())
+        let written = self.side_files.sync_snapshot(&self.storage, at, &snapshot);
+        self.take_offline_on_error(written)
     }
 
     /// Replays the batches at or after offset `from` to update the producer state.
@@ -268,9 +249,9 @@ impl Log {
             if self.segments[i].needs_transaction_index {
                 match self.replace_transaction_index(i, aborted)?.filter(|_| !has_missed_batches) {
                     Some(snapshot) if first_snapshot.is_none() => {
-                        first_snapshot = Some((bases[i + 1], snapshot, self.names_changed));
+                        first_snapshot = Some((bases[i + 1], snapshot, self.side_files.names_changed()));
                     }
-                    Some(snapshot) => self.write_rebuilt_snapshot(bases[i + 1], &snapshot)?,
+                    Some(snapshot) => self.side_files.write_snapshot(&self.storage, bases[i + 1], &snapshot)?,
                     None => {}
                 }
                 continue;
@@ -284,10 +265,10 @@ impl Log {
             }
         }
         let Some((end, snapshot, names_changed)) = first_snapshot else { return Ok(()) };
-        if self.names_changed != names_changed {
+        if self.side_files.names_changed() != names_changed {
             self.storage.sync_directory()?;
         }
-        self.write_rebuilt_snapshot(end, &snapshot)
+        self.side_files.write_snapshot(&self.storage, end, &snapshot)
     }
 
     /// Installs the rebuilt transaction index of segment `i`. Returns the producer snapshot to write at its end.
@@ -328,7 +309,9 @@ impl Log {
         }
         match (self.segments[i].check_batches(&self.storage, end), outdated_seal) {
             (Ok(_), None) => {}
-            (Ok(_), Some(seal)) => self.write_rebuilt_snapshot(end, &encode_snapshot(&self.producers, end, seal))?,
+            (Ok(_), Some(seal)) => {
+                self.side_files.write_snapshot(&self.storage, end, &encode_snapshot(&self.producers, end, seal))?
+            }
             (Err(FindError::Storage(error)), _) if !error.is_not_found() && !error.is_unreadable() => {
                 return Err(error);
             }
@@ -380,17 +363,17 @@ impl Log {
     /// `end`.
     pub(super) fn seal_found_transactions(&mut self, i: usize, end: Offset) -> Result<(), StorageError> {
         let snapshot = self.seal_rebuilt_index(i, end)?;
-        snapshot.map_or(Ok(()), |snapshot| self.write_rebuilt_snapshot(end, &snapshot))
+        snapshot.map_or(Ok(()), |snapshot| self.side_files.write_snapshot(&self.storage, end, &snapshot))
     }
 
     /// Writes any pending index entries of the sealed segment `i`. Returns the producer snapshot to write at `end`.
     fn seal_rebuilt_index(&mut self, i: usize, end: Offset) -> Result<Option<Vec<u8>>, StorageError> {
-        self.names_changed += 1;
+        self.side_files.on_names_changed();
         let segment = &mut self.segments[i];
         let base_offset = segment.base_offset;
         if segment.transactions.pending() > 0 {
             segment.transactions.write_pending(&self.storage, base_offset)?;
-            self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
+            self.side_files.on_written([TransactionIndex::path(&self.storage, base_offset)]);
         }
         // Write no producer snapshot if Kafka's compaction has left an offset gap after the segment. Raftsman's
         // compaction leaves no such gaps, so if a snapshot by Raftsman followed the gap, recovery would conclude that a
@@ -402,14 +385,6 @@ impl Log {
         Ok(Some(encode_snapshot(&self.producers, end, seal)))
     }
 
-    fn write_rebuilt_snapshot(&mut self, end: Offset, snapshot: &[u8]) -> Result<(), StorageError> {
-        let path = snapshot_path(&self.storage, end);
-        write_renamed(&*self.storage.fs, &path, snapshot, false)?;
-        self.unsynced_side_files.push(path);
-        self.names_changed += 1;
-        Ok(())
-    }
-
     /// Updates the producer snapshot at the end of a segment with the current length and CRC of the segment's index of
     /// aborted transactions. A snapshot that Kafka wrote is left unchanged. Recovery accepts an offset gap before such
     /// a snapshot as the result of Kafka's compaction, but would not if Raftsman rewrote the snapshot.
@@ -419,9 +394,7 @@ impl Log {
         };
         let Some(snapshot) = read_snapshot(&self.storage, end)?.filter(|old| old.seal.is_some()) else { return Ok(()) };
         let seal = self.segments[i].transactions.seal(&self.storage, segment_base)?;
-        write_renamed(&*self.storage.fs, &snapshot_path(&self.storage, end), &snapshot.resealed(seal), false)?;
-        self.unsynced_side_files.push(snapshot_path(&self.storage, end));
-        Ok(())
+        self.side_files.write_snapshot(&self.storage, end, &snapshot.resealed(seal))
     }
 
     /// Replays the batches of segment `i` at or after offset `from` to update the producer state. Adds the

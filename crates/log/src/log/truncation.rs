@@ -1,8 +1,8 @@
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{Caps, list_snapshots, remove_snapshot, write_caps_unsynced};
-use super::swap_recovery::remove_unfinished_swaps;
+use super::partition_files::{Caps, list_snapshots};
+use super::side_files::Change;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
@@ -41,11 +41,12 @@ impl Log {
         }
         // The new log end offset is below `offset` if `offset` was inside a batch. Truncate the epochs at the lower of
         // the two offsets.
-        self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
+        if self.epochs.truncate_from_end(offset.min(cut_at)) {
+            self.side_files.on_empty_epoch_changed();
+        }
         // Write the epoch file only if records were removed. When a leader restarts, its followers call this method for
         // each of its partitions in turn. Most of them lose no records, so a write for each would be wasted.
         if removes_records {
-            self.epoch_version += u64::from(std::mem::take(&mut self.empty_epoch_changed));
             self.write_epochs_or_later()?;
         }
         Ok(self.log_end_offset)
@@ -63,7 +64,7 @@ impl Log {
         let reset = self.truncate_fully_and_start_at(start_offset);
         self.take_offline_unless_transient(reset)?;
         self.write_epochs_or_later()?;
-        if self.is_new {
+        if self.side_files.is_new() {
             match self.flush(self.last_flush) {
                 // Ignore a transient error of this flush. The reset is already durable except for the leader epochs,
                 // which are written when the first appended records are flushed.
@@ -80,7 +81,7 @@ impl Log {
     /// the truncated epochs, which does no harm, because the next append rewrites the file first. If the power fails
     /// before that append, the restarted replica compares its epochs with the leader's and truncates them again.
     fn write_epochs_or_later(&mut self) -> Result<(), StorageError> {
-        match self.write_epochs() {
+        match self.sync_epochs() {
             Err(error) if error.is_transient() => {
                 tracing::warn!(log = %self.storage.directory.display(), %error, "could not write the leader epochs; the next flush tries again");
                 Ok(())
@@ -100,7 +101,8 @@ impl Log {
             true if self.contradicts_start(checkpointed)? => {
                 tracing::warn!(log = %self.storage.directory.display(), checkpointed, "ignoring a stale entry of log-start-offset-checkpoint: the replica has deleted no records up to it");
                 // Until the next checkpoint, a crash would make the entry look valid.
-                Ok(self.cap_checkpoints(self.synced_offset, self.log_start_offset)?)
+                let caps = Some(Caps { recovery_point: self.synced_offset, log_start: self.log_start_offset });
+                Ok(self.side_files.apply(&self.storage, Change { caps, ..Change::default() })?)
             }
             true => self.advance_log_start_offset(checkpointed.min(self.log_end_offset), now),
             false => Ok(()),
@@ -121,11 +123,7 @@ impl Log {
             return Err(LogError::OffsetOutOfRange { offset, start, end });
         }
         if offset > start {
-            self.log_start_offset = offset;
-            self.producers.close_deleted(offset);
-            if self.epochs.truncate_from_start(offset) {
-                self.epoch_version += 1;
-            }
+            self.raise_log_start_offset(offset);
             let removed = self.remove_segments_below_start(now);
             match self.take_offline_unless_transient(removed) {
                 Err(error) if error.is_out_of_space() => {
@@ -135,6 +133,14 @@ impl Log {
             }
         }
         Ok(())
+    }
+
+    pub(super) fn raise_log_start_offset(&mut self, offset: Offset) {
+        self.log_start_offset = self.log_start_offset.max(offset);
+        self.producers.close_deleted(self.log_start_offset);
+        if self.epochs.truncate_from_start(self.log_start_offset) {
+            self.side_files.on_epochs_changed();
+        }
     }
 
     fn truncate_segments(&mut self, offset: Offset) -> Result<(), StorageError> {
@@ -154,8 +160,9 @@ impl Log {
                 .map_err(|error| unreadable(error.into(), segment, &storage))?
                 .min(offset),
         };
-        self.record_start(self.log_start_offset.min(new_end))?;
-        self.forget_past(new_end, new_end)?;
+        let start = self.start_marker_at(self.log_start_offset.min(new_end));
+        let change = Change { start, ..self.begin_truncation(new_end, new_end) };
+        self.side_files.apply(&storage, change)?;
         let removed_any = self.remove_newest(i + 1)?;
         let interval = self.config.index_interval_bytes;
         let cut = self.active().truncate(&storage, position, new_end, interval);
@@ -194,41 +201,19 @@ impl Log {
         self.harmless_gaps.truncate(new_end);
     }
 
-    /// Makes a truncation to `new_end` crash-safe. Call it before the truncation, to invalidate everything on disk that
-    /// refers to the batches being removed. It caps the flush marker and the checkpointed recovery point at `new_end`,
-    /// and the checkpointed log start offset at `log_start`. It then removes later producer snapshots and unfinished
-    /// compaction swaps. The log stays usable if this call or the truncation fails for lack of disk space.
-    fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
+    /// Invalidates running flushes and compactions, and returns the change that makes a truncation to `new_end`
+    /// crash-safe. `log_start` is the highest checkpointed log start offset that stays valid.
+    fn begin_truncation(&mut self, new_end: Offset, log_start: Offset) -> Change {
         self.generation += 1;
-        let mut any = self.flush_marker.lower(&self.storage, self.generation, new_end)?;
-        if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
-            self.cap_checkpoints(new_end.max(0), log_start.max(0))?;
-        }
-        self.forget_progress(new_end)?;
-        for snapshot in list_snapshots(&self.storage)?.into_iter().filter(|snapshot| *snapshot > new_end) {
-            remove_snapshot(&self.storage, snapshot)?;
-            any = true;
-        }
-        self.deferred_snapshot.take_if(|(offset, _)| *offset > new_end);
-        any |= remove_unfinished_swaps(&self.storage)?;
-        if any { self.storage.sync_directory() } else { Ok(()) }
-    }
-
-    /// Durably writes the `recovery-point-cap` file, which holds upper bounds for this log's checkpointed offsets. If
-    /// an earlier truncation has set a lower bound, that bound is kept, because no checkpoint has been written since.
-    fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
-        let recovery_point = self.caps.map_or(recovery_point, |earlier| earlier.recovery_point.min(recovery_point));
-        let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
-        let caps = Caps { recovery_point, log_start };
-        write_caps_unsynced(&self.storage, caps)?;
-        // Record the caps before the sync. Even if the sync fails, the file exists and must be removed later.
-        self.caps = Some(caps);
-        self.storage.sync_directory()
+        let may_be_checkpointed = new_end < self.flushed_offset.max(self.synced_offset).max(self.log_start_offset);
+        let caps = may_be_checkpointed.then_some(Caps { recovery_point: new_end.max(0), log_start: log_start.max(0) });
+        Change { truncation: Some((self.generation, new_end)), caps, ..self.forget_progress(new_end) }
     }
 
     fn truncate_fully_and_start_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         // Segments are removed newest first, so a crash leaves a prefix of the log with the same log start offset.
-        self.forget_past(-1, self.log_start_offset)?;
+        let change = self.begin_truncation(-1, self.log_start_offset);
+        self.side_files.apply(&self.storage, change)?;
         self.remove_newest(0)?;
         self.restart_at(start_offset).map_err(StorageError::into_permanent)
     }
@@ -236,16 +221,14 @@ impl Log {
     /// Completes a reset by creating an empty segment at `start_offset`. All old segments must already be removed.
     fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
-        if start_offset < self.log_start_offset {
-            // The log restarts below its old log start offset, so lower the bound in `recovery-point-cap`. Otherwise a
-            // broker restart would restore the old offset from the checkpoint and hide the new records below it.
-            storage.sync_directory()?;
-            self.cap_checkpoints(0, start_offset)?;
-        }
-        self.record_start(start_offset)?;
+        // If the log restarts below its old log start offset, a broker restart must not restore that offset from the
+        // checkpoint, because it would hide the new records.
+        let caps =
+            (start_offset < self.log_start_offset).then_some(Caps { recovery_point: 0, log_start: start_offset });
+        let start = self.start_marker_at(start_offset);
+        self.side_files.apply(&storage, Change { start, caps, ..Change::default() })?;
         self.segments.push(Segment::create(&storage, start_offset, self.last_flush, &self.config)?);
-        storage.sync_directory()?;
-        self.names_synced = self.names_changed;
+        self.side_files.sync_directory(&storage)?;
         self.log_start_offset = start_offset;
         self.log_end_offset = start_offset;
         self.flushed_offset = start_offset;
@@ -255,7 +238,7 @@ impl Log {
         self.producers.clear();
         self.undecided.clear();
         if self.epochs.clear() {
-            self.epoch_version += 1;
+            self.side_files.on_epochs_changed();
         }
         Ok(())
     }
