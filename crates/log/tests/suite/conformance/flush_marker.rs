@@ -6,7 +6,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use raftsman_log::dir::LogDirectory;
 use raftsman_log::fs::FileSystem;
-use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
+use raftsman_log::sim::MemoryFs;
 use raftsman_log::{Log, LogError, PreviousShutdown};
 use raftsman_types::{LeaderEpoch, Offset};
 
@@ -108,26 +108,6 @@ fn an_unflushed_segment_is_no_loss() {
     rig.fs.crash();
     rig.open_again(false, 0);
     assert_eq!(rig.log.log_end_offset(), 18);
-}
-
-#[test]
-fn a_power_cut_during_a_truncation_is_no_loss() {
-    for offset in [0, 15, 36, 45] {
-        for skip in 0.. {
-            let mut rig = unflushed();
-            // The log does not know yet that this flush has succeeded.
-            rig.log.begin_flush().unwrap().sync().unwrap();
-            rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
-            let is_done = rig.log.truncate_to(offset).is_ok();
-            rig.fs.crash();
-            rig.fs.disarm();
-            rig.open_again(false, 0);
-            if is_done {
-                assert_eq!(rig.log.log_end_offset(), offset);
-                break;
-            }
-        }
-    }
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn name(base_offset: Offset, suffix: &str) -> String {
     format!("{base_offset:020}.{suffix}")
 }
 
-fn kafkas_rig(config: LogConfig) -> Rig {
+pub fn kafkas_rig(config: LogConfig) -> Rig {
     let rig = Rig::new(config);
     rig.fs.remove_file(&Path::new(DIRECTORY).join("recovery-point-cap")).unwrap();
     rig.replace("leader-epoch-checkpoint", b"0\n1\n0 0\n");
@@ -25,7 +25,7 @@ fn kafkas_rig(config: LogConfig) -> Rig {
 }
 
 /// Writes a segment with one single-record batch per offset, all with the same key. Returns the file's content.
-fn put_segment(rig: &Rig, base_offset: Offset, offsets: impl IntoIterator<Item = Offset>) -> Vec<u8> {
+pub fn put_segment(rig: &Rig, base_offset: Offset, offsets: impl IntoIterator<Item = Offset>) -> Vec<u8> {
     let batch = |offset| {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.append(NOW.0, Some(b"key"), Some(b"value"), &[]).build(offset, LeaderEpoch(0))

@@ -44,6 +44,7 @@ mod retried_batches;
 mod rig;
 mod rolling;
 mod scrubbing;
+mod side_files;
 mod tail_cache;
 mod timestamps;
 mod torn_tail;

@@ -157,14 +157,14 @@ fn changes() -> Vec<Change> {
 
 /// The fault that is injected into a log operation.
 #[derive(Debug, Clone, Copy)]
-enum Strike {
+pub enum Strike {
     Fault(FaultTarget, Fault),
     /// Opening a file fails with `EMFILE` after `skip` successful opens.
     NoFile,
 }
 
 impl Strike {
-    fn arm(self, fs: &MemoryFs, skip: u64) {
+    pub fn arm(self, fs: &MemoryFs, skip: u64) {
         match self {
             Strike::Fault(target, fault) => fs.inject(FaultPlan { target, skip, fault }),
             Strike::NoFile => fs.set_handles_left(skip),
@@ -172,7 +172,7 @@ impl Strike {
     }
 
     /// Removes the fault and returns whether it has happened.
-    fn disarm(self, fs: &MemoryFs) -> bool {
+    pub fn disarm(self, fs: &MemoryFs) -> bool {
         fs.set_handles_left(u64::MAX);
         fs.disarm() || fs.handles_rejected() > 0
     }

@@ -1,10 +1,7 @@
 //! Retention removes old segments and keeps what readers and followers still need.
 
-use std::io::ErrorKind;
-
-use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, Survival};
 use raftsman_log::{DeletedSegments, LogConfig, LogError, SEGMENTS_PER_STEP};
-use raftsman_types::{LeaderEpoch, Offset, WallTime};
+use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::rig::{NOW, Rig, batch_at, small_segments};
 
@@ -187,54 +184,6 @@ fn the_log_start_moves_up_only_and_within_the_log() {
     assert!(rig.all()[0].last_offset() >= 11);
 }
 
-/// A reset removes the segments from the newest to the oldest. After an interrupted reset, the log must either keep its
-/// old start offset or be empty.
-#[test]
-fn deleted_records_stay_deleted_after_an_interrupted_reset() {
-    const START: Offset = 5;
-    // Reset to an offset after the log's end (100), and to an offset before its start (2).
-    for (anew_at, has_marker) in [(100, true), (2, true), (100, false), (2, false)] {
-        for skip in 0.. {
-            let mut rig = Rig::new(small_segments());
-            rig.append_batches(20, 2);
-            rig.log.flush(NOW).expect("flushed");
-            rig.log.advance_log_start_offset(START, NOW).expect("deleted");
-            rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
-            rig.log.flush(NOW).expect("flushed");
-            let recovery_point = rig.log.recovery_point();
-            rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::Error(ErrorKind::Other) });
-            let done = rig.log.reset_to(anew_at).is_ok();
-            rig.fs.crash_with(|_| if skip % 2 == 0 { Survival::Lost } else { Survival::All });
-            if !has_marker {
-                // Only the checkpoint has the log start offset now.
-                super::lost_segments::remove(&rig, "raftsman-start-");
-            }
-            rig.open_again(false, recovery_point);
-            rig.log.restore_log_start_offset(START, NOW).expect("restored");
-            let (start, end) = (rig.log.log_start_offset(), rig.log.log_end_offset());
-            assert!(start == end || start >= START, "anew at {anew_at}, fault after {skip}: {start}..{end}");
-            if start == end {
-                // The old log's checkpointed start offset must not hide records that are appended after the reset.
-                rig.append_batches(3, 2);
-                rig.log.flush(NOW).expect("flushed");
-                rig.fs.crash();
-                rig.open_again(false, recovery_point);
-                rig.log.restore_log_start_offset(START, NOW).expect("restored");
-                assert_eq!(
-                    (rig.log.log_start_offset(), rig.log.log_end_offset()),
-                    (start, end + 6),
-                    "{anew_at}, {skip}"
-                );
-            }
-            if done {
-                assert!(skip > 5, "it should touch the disk more often");
-                assert_eq!(start, anew_at);
-                break;
-            }
-        }
-    }
-}
-
 #[test]
 fn a_retention_of_zero_bytes_includes_the_active_segment() {
     for is_tiered in [false, true] {
@@ -248,20 +197,4 @@ fn a_retention_of_zero_bytes_includes_the_active_segment() {
         rig.log.delete_old_segments(40, NOW).expect("deleted");
         assert_eq!((rig.log.log_start_offset(), rig.log.size_in_bytes()), (40, 0));
     }
-}
-
-#[test]
-fn deleted_records_stay_deleted_after_a_truncation_and_a_crash() {
-    let mut rig = Rig::new(LogConfig::default());
-    rig.append_batches(20, 2);
-    rig.log.flush(NOW).expect("flushed");
-    rig.log.advance_log_start_offset(5, NOW).expect("deleted");
-    let recovery_point = rig.log.recovery_point();
-    rig.log.on_recovery_point_checkpointed(recovery_point).expect("noted");
-    rig.log.truncate_to(20).expect("truncated");
-    rig.log.flush(NOW).expect("flushed");
-    rig.fs.crash();
-    rig.open_again(false, recovery_point);
-    rig.log.restore_log_start_offset(5, NOW).expect("restored");
-    assert_eq!((rig.log.log_start_offset(), rig.log.log_end_offset()), (5, 20));
 }
